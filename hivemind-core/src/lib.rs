@@ -1,5 +1,10 @@
 #![doc = include_str!("../README.md")]
 
+mod admission;
+mod batch_verification;
+mod copies;
+mod own_membership;
+
 // Modules that contain nothing for programs that embed a node are hidden.
 #[doc(hidden)]
 pub mod configs;

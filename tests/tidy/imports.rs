@@ -7,7 +7,7 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CORE: &str = "hivemind-core/src/";
 /// These modules do not import each other. `machine` passes data between them.
-const SUBSYSTEMS: [&str; 5] = ["membership", "control", "events", "configs", "role"];
+const SUBSYSTEMS: [&str; 7] = ["admission", "membership", "control", "copies", "events", "configs", "role"];
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of the simulator.
 const ROLE_LISTS: [&str; 3] = ["hivemind-node/daemon/src/roles.rs", "hivemind-lite/src/roles.rs", "tests/sim/src/roles.rs"];
 
@@ -201,6 +201,8 @@ fn subsystems_do_not_import_each_other() {
             ("hivemind-core/src/events/pull.rs", "use crate::control::Control;\n"),
             ("hivemind-core/src/events/pull.rs", "use crate::{ids::{NodeId, control}, membership::X};\n"),
             ("hivemind-core/src/configs/mod.rs", "fn f(x: &crate::machine::Machine) {}\n"),
+            ("hivemind-core/src/copies/repair.rs", "use crate::admission::Admission;\n"),
+            ("hivemind-core/src/groups/mod.rs", "use crate::copies::RegionCopies;\n"),
             ("hivemind-core/src/context.rs", "use crate::events::EventLog;\n"),
             ("hivemind-core/src/raft/mod.rs", "use crate::cluster_state::ClusterState;\n"),
         ],

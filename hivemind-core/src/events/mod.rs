@@ -8,7 +8,6 @@
 //! database maintenance", 1987). A single event is pushed ([`dissemination`]). In a burst ([`event_rate`]), events are
 //! announced and pulled ([`pull`]). Peers that send wrong data are ignored for a while ([`peer_penalties`]).
 
-mod batch_verification;
 mod dissemination;
 mod event_rate;
 mod event_tail;
@@ -22,12 +21,12 @@ use std::collections::VecDeque;
 
 pub use self::dissemination::GossipPeers;
 
-use self::batch_verification::BatchError;
 use self::dissemination::Dissemination;
 use self::event_tail::EventTail;
 use self::peer_penalties::PeerFault;
 use self::pull::PullState;
 use self::pull_server::PullRateLimit;
+use crate::batch_verification::{self, BatchError};
 use crate::cluster_state::{ApplyEventError, ClusterState};
 use crate::context::{Context, Recipient, Report};
 use crate::frame::{Channel, Header};
@@ -217,8 +216,7 @@ impl EventLog {
     /// Whether a voter signed this snapshot. The voters are taken from the snapshot itself, because a joining node has
     /// no other source.
     pub fn is_signed(snapshot: &ClusterSnapshot, ctx: &Context<'_>) -> bool {
-        let (checkpoint, state) = (&snapshot.checkpoint, &snapshot.cluster_state);
-        batch_verification::verify_checkpoint(checkpoint, &state.position(), state, ctx.keys).is_ok()
+        batch_verification::is_signed(snapshot, ctx.keys)
     }
 
     /// Handles the position in the header of a frame. `chain` is the prefix of its chain hash. A position ahead of this

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::RecoveryError;
-use super::effect::{Effect, Reply};
-use super::set_aside::CopyLabel;
+use super::interface::effect::{Effect, Reply};
 use crate::context::Outbox;
+use crate::copies::LogReplacement;
 use crate::ids::{GroupId, NodeId, RequestId, Seq, WriteId};
 use crate::message::ClusterSnapshot;
 use crate::storage::{Lane, RecoveredRaftLog, Write};
 
 /// What the machine does once the writes are durable.
 #[derive(Debug)]
-pub(super) enum AfterWrite {
+pub(crate) enum AfterWrite {
     Nothing,
     /// This start is on disk. The node may send frames.
     Start,
@@ -47,21 +47,12 @@ pub(super) enum AfterWrite {
     },
     /// The logs with which the other Raft groups continue in a new generation are on disk.
     GroupsContinueAlone,
-    /// The log of a region is replaced on disk by this one, or deleted.
-    RegionLogReplaced {
-        group: GroupId,
-        log: Option<RecoveredRaftLog>,
-    },
-    /// The log with which a region continues on this node is on disk. It contains all of the copy `source`.
-    RegionContinued {
-        group: GroupId,
-        log: RecoveredRaftLog,
-        source: Box<CopyLabel>,
-    },
+    /// The log of a region is replaced on disk, or deleted.
+    RegionLogReplaced(LogReplacement),
 }
 
 #[derive(Debug, Default)]
-pub(super) struct EffectQueue {
+pub(crate) struct EffectQueue {
     effects: VecDeque<Effect>,
     next_write: u64,
     after: BTreeMap<WriteId, AfterWrite>,
@@ -72,11 +63,11 @@ pub(super) struct EffectQueue {
 }
 
 impl EffectQueue {
-    pub(super) fn push(&mut self, effect: Effect) {
+    pub(crate) fn push(&mut self, effect: Effect) {
         self.effects.push_back(effect);
     }
 
-    pub(super) fn pop(&mut self) -> Option<Effect> {
+    pub(crate) fn pop(&mut self) -> Option<Effect> {
         if self.effects.is_empty() {
             self.effects.shrink_to_fit();
         }
@@ -84,18 +75,18 @@ impl EffectQueue {
     }
 
     /// Answers a request of the driver.
-    pub(super) fn reply(&mut self, request: RequestId, reply: Reply) {
+    pub(crate) fn reply(&mut self, request: RequestId, reply: Reply) {
         self.push(Effect::Reply { request, reply });
     }
 
     /// Writes a batch. Earlier writes from the outbox go first.
-    pub(super) fn store(&mut self, writes: Vec<Write>, then: AfterWrite, out: &mut Outbox) {
+    pub(crate) fn store(&mut self, writes: Vec<Write>, then: AfterWrite, out: &mut Outbox) {
         self.store_outbox(out);
         self.add_writes(writes, then);
     }
 
     /// Writes what subsystems left in the outbox.
-    pub(super) fn store_outbox(&mut self, out: &mut Outbox) {
+    pub(crate) fn store_outbox(&mut self, out: &mut Outbox) {
         if !out.writes.is_empty() {
             self.add_writes(std::mem::take(&mut out.writes), AfterWrite::Nothing);
         }
@@ -114,16 +105,16 @@ impl EffectQueue {
         self.push(Effect::Store { write_id, writes });
     }
 
-    pub(super) fn may_change_group_logs_after(&self, write_id: WriteId) -> bool {
+    pub(crate) fn may_change_group_logs_after(&self, write_id: WriteId) -> bool {
         self.last_of_groups > Some(write_id)
     }
 
-    pub(super) fn precedes_drop_of_logs(&self, write_id: WriteId) -> bool {
+    pub(crate) fn precedes_drop_of_logs(&self, write_id: WriteId) -> bool {
         self.last_drop_of_logs > Some(write_id)
     }
 
     /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A pending recovery fails.
-    pub(super) fn cancel_raft_starts(&mut self) {
+    pub(crate) fn cancel_raft_starts(&mut self) {
         let starts_raft = |_: &WriteId, after: &mut AfterWrite| {
             matches!(after, AfterWrite::BecomeLearner { .. } | AfterWrite::GenerationBegun { .. } | AfterWrite::GroupsContinueAlone)
         };
@@ -135,7 +126,7 @@ impl EffectQueue {
     }
 
     /// The batch is durable, or has failed. Returns what was to follow.
-    pub(super) fn finish_write(&mut self, write_id: WriteId) -> Option<AfterWrite> {
+    pub(crate) fn finish_write(&mut self, write_id: WriteId) -> Option<AfterWrite> {
         self.after.remove(&write_id)
     }
 }

@@ -34,10 +34,10 @@ macro_rules! context {
     };
 }
 
-/// The [`OwnMembership`](own_membership::OwnMembership) of a [`Machine`].
+/// The [`OwnMembership`](crate::own_membership::OwnMembership) of a [`Machine`].
 macro_rules! own_membership {
     ($machine:expr) => {
-        $crate::machine::own_membership::OwnMembership {
+        $crate::own_membership::OwnMembership {
             profile: &$machine.profile,
             phase: $machine.phase,
             is_degraded: $machine.condition_monitor.condition().degraded,
@@ -48,110 +48,68 @@ macro_rules! own_membership {
     };
 }
 
-mod admission_client;
-mod admission_server;
-mod applied_events;
-mod backup;
-mod claim_verifier;
-mod clock_monitor;
-mod cluster_snapshot_transfer;
-mod cluster_state_cache;
-mod condition_monitor;
-mod control_plane_requests;
-mod copy_choice;
-mod copy_repair;
-mod durable_writes;
-mod early_frames;
-mod effect;
-mod effect_queue;
-mod features;
-mod frame_sender;
-mod input;
-mod join_responses;
-mod leader_heartbeat;
-mod legacy_groups;
-mod lifecycle;
-mod log_failures;
-mod member_processes;
-mod message_dispatch;
-mod operator_changes;
-mod out_of_scope_peers;
-mod output_routing;
-mod own_membership;
-mod peer_table;
-mod prebuilt_cluster;
-mod problem_monitor;
-mod problems;
-mod publish_requests;
-mod queries;
-mod received_frames;
-mod record_files;
-mod recovery;
-mod recovery_notice;
-mod region_copies;
-mod region_recovery;
-mod region_replicas;
-mod released_input;
-mod return_announcement;
-mod role_updates;
-mod run_routing;
-mod set_aside;
-mod settings_update;
-mod snapshot_version;
-mod startup;
-mod status;
-mod view_faults;
-mod voter_confirmations;
-mod voter_survey;
+/// What the surveys of a [`Machine`] may read.
+macro_rules! survey_view {
+    ($machine:expr) => {
+        $crate::machine::requests::voter_survey::SurveyView {
+            phase: $machine.phase,
+            state: $machine.event_log.as_ref().map(|log| log.cluster_state()),
+            control: $machine.control.as_deref(),
+            groups: &$machine.groups,
+            unreachable: $machine.membership.unreachable(),
+        }
+    };
+}
 
-use std::collections::BTreeMap;
+mod cluster_state_cache;
+mod effect_queue;
+mod frames;
+mod health;
+mod interface;
+mod lifecycle;
+mod recovery;
+mod requests;
+mod routing;
+mod view_builder;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
-use imbl::OrdMap;
 
-use crate::message::GroupOutcome;
-
-pub use crate::groups::{Task, Workers};
-pub use backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
-pub use copy_choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, region_outlooks};
-pub use effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
-pub use input::{InputAnswer, MachineInput};
-pub use prebuilt_cluster::{PrebuiltCluster, cached_config};
-pub use queries::Queries;
-pub use released_input::Input;
+pub use self::interface::effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
+pub use self::interface::input::{InputAnswer, MachineInput};
+pub use self::interface::queries::Queries;
+pub use self::interface::released_input::Input;
+pub use self::interface::status::Status;
+pub use self::lifecycle::prebuilt_cluster::{PrebuiltCluster, cached_config};
+pub use self::lifecycle::startup::{ClusterBootstrap, StartError, Startup};
+pub use self::recovery::backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
 #[doc(hidden)]
-pub use snapshot_version::newer_snapshot_format;
-pub use startup::{ClusterBootstrap, StartError, Startup};
-pub use status::{Phase, Status};
-pub use voter_survey::{SurveyId, SurveyResult};
+pub use self::recovery::snapshot_version::newer_snapshot_format;
+pub use self::requests::voter_survey::{SurveyId, SurveyResult};
+pub use crate::copies::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, files_named_by, region_in, region_outlooks};
+pub use crate::groups::{Task, Workers};
+pub use crate::own_membership::Phase;
 
-use self::admission_client::AdmissionClient;
-use self::admission_server::AdmissionServer;
-use self::clock_monitor::ClockMonitor;
-use self::condition_monitor::ConditionMonitor;
-use self::control_plane_requests::{ControlClient, ProposalOrigin};
-use self::copy_repair::CopyRepair;
-use self::early_frames::EarlyFrames;
 use self::effect_queue::EffectQueue;
-use self::log_failures::LogFailures;
-use self::operator_changes::OperatorChanges;
-use self::own_membership::NodeProfile;
-use self::peer_table::PeerTable;
-use self::problem_monitor::ProblemMonitor;
-use self::publish_requests::PublishRequests;
-use self::record_files::RecordFiles;
-pub use self::record_files::{files_named_by, region_in};
-use self::region_replicas::RegionReplicas;
-use self::return_announcement::ReturnAnnouncement;
-use self::set_aside::SetAsideCopies;
-use self::settings_update::SettingsUpdate;
-use self::voter_confirmations::VoterConfirmations;
-use self::voter_survey::Surveys;
+use self::frames::early_frames::EarlyFrames;
+use self::frames::peer_table::PeerTable;
+use self::health::clock_monitor::ClockMonitor;
+use self::health::condition_monitor::ConditionMonitor;
+use self::health::problem_monitor::ProblemMonitor;
+use self::recovery::operator_changes::OperatorChanges;
+use self::requests::control_plane::{ControlClient, ProposalOrigin};
+use self::requests::publish_requests::{self, PublishRequests};
+use self::requests::voter_confirmations::VoterConfirmations;
+use self::requests::voter_survey::Surveys;
+use self::routing::outputs::gossip_peers;
+use self::view_builder::ViewBuilder;
+use crate::admission::Admission;
 use crate::cluster_state::ClusterState;
 use crate::configs::{ClusterContext, Configs};
 use crate::context::{DropReason, Outbox};
 use crate::control::{ControlPlane, FeatureRollout};
+use crate::copies::RegionCopies;
 use crate::events::EventLog;
 use crate::frame::Frame;
 use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, Workplace};
@@ -159,15 +117,17 @@ use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::membership::Membership;
+use crate::message::GroupOutcome;
+use crate::own_membership::NodeProfile;
 use crate::problem::ProblemKind;
 use crate::rng::Rng;
 use crate::role::{InstalledRoles, RoleSpec, RoleStatus};
-use crate::runs::{Dispatcher, Questions, Relay};
+use crate::runs::Runs;
 use crate::settings::Settings;
-use crate::storage::{Identity, RecoveredRaftLog};
+use crate::storage::Identity;
 use crate::time::{Now, Time};
 use crate::timers::{Timer, Timers};
-use crate::view::{View, ViewChanges};
+use crate::view::View;
 use crate::wire::event::VotingStatus;
 
 /// The state machine of one node.
@@ -185,39 +145,27 @@ pub struct Machine {
     boot: BootNonce,
     /// The content of the identity file. `None` before the first join is granted.
     identity: Option<Identity>,
-    /// The Raft logs as found on disk, until their groups start from them.
-    recovered_logs: BTreeMap<GroupId, RecoveredRaftLog>,
 
     timers: Timers,
     out: Outbox,
     effects: EffectQueue,
 
+    admission: Admission,
     membership: Membership,
     /// Runs on voters and learners only.
     control: Option<Box<ControlPlane>>,
     /// All other Raft groups.
     groups: Groups,
-    region_replicas: RegionReplicas,
-    set_aside: SetAsideCopies,
-    /// `None` on a node that keeps its regions in memory.
-    record_files: Option<RecordFiles>,
+    copies: RegionCopies,
     event_log: Option<EventLog>,
     configs: Configs,
     roles: InstalledRoles,
-    dispatcher: Dispatcher,
-    relay: Relay,
-    questions: Questions,
+    runs: Runs,
 
-    admission_client: AdmissionClient,
-    admission_server: AdmissionServer,
     peers: PeerTable,
     early_frames: EarlyFrames,
     condition_monitor: ConditionMonitor,
-    return_announcement: ReturnAnnouncement,
-    settings_update: SettingsUpdate,
     feature_rollout: FeatureRollout,
-    copy_repair: CopyRepair,
-    log_failures: LogFailures,
     problems: ProblemMonitor,
     clocks: ClockMonitor,
     operator_changes: OperatorChanges,
@@ -225,15 +173,10 @@ pub struct Machine {
     requests: ControlClient,
     confirmations: VoterConfirmations,
     surveys: Surveys,
-    /// The node proposed to end its own membership, and was not refused.
-    leave_requested: bool,
-    /// See `legacy_groups.rs`.
+    /// See `lifecycle/legacy_groups.rs`.
     awaits_founders: bool,
 
-    /// What programs have registered for other hosts.
-    registered: OrdMap<NodeId, Bytes>,
-    view: Option<Arc<View>>,
-    changed: ViewChanges,
+    views: ViewBuilder,
     dropped_frames: u64,
 }
 
@@ -304,16 +247,8 @@ impl Machine {
             MachineInput::StoreFailed { write_id: _, error } => self.halt(HaltReason::Storage(error)),
             MachineInput::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
             MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
-            MachineInput::SeedsChanged { addresses } => self.admission_client.set_seeds(addresses),
-            MachineInput::Registered { hosts } => {
-                for (node, registered) in hosts {
-                    match registered {
-                        Some(registered) => self.registered.insert(node, registered),
-                        None => self.registered.remove(&node),
-                    };
-                    self.changed.configs.insert(node);
-                }
-            }
+            MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
+            MachineInput::Registered { hosts } => self.views.set_registered(hosts),
             MachineInput::Publish { request, sections } => {
                 let outcome = publish_requests::publish(&sections, &self.profile.roles, &mut self.configs, &mut context!(self));
                 if let Some(reply) = self.publish_requests.reply_to(request, outcome) {
@@ -348,19 +283,28 @@ impl Machine {
                 self.check_problems();
             }
             MachineInput::ListProblems { request } => self.list_problems(request),
-            MachineInput::ConfirmAtVoters { request, index } => self.confirm_at_voters(request, index),
+            MachineInput::ConfirmAtVoters { request, index } => {
+                let state = self.event_log.as_ref().map(EventLog::cluster_state);
+                self.confirmations.start(request, index, &self.groups, state, &mut self.effects, &mut context!(self));
+            }
             MachineInput::Recover { request, recovery } => self.recover(request, *recovery),
             MachineInput::AskAboutRuns { request, question, credential } => self.ask_about_runs(request, question, credential),
             MachineInput::RunProgress { .. } | MachineInput::Output { .. } if self.phase != Phase::Member => {}
-            MachineInput::RunProgress { report } => self.relay.report(report, &mut context!(self)),
-            MachineInput::Output { request, chunk } => self.questions.respond(request, chunk, &mut context!(self)),
+            MachineInput::RunProgress { report } => self.runs.relay.report(report, &mut context!(self)),
+            MachineInput::Output { request, chunk } => self.runs.questions.respond(request, chunk, &mut context!(self)),
             MachineInput::TasksFinished => {
                 // There are no outputs yet: `poll_effect` collects the results, once for a whole batch of inputs.
                 self.groups.handle_workers();
                 return None;
             }
-            MachineInput::StartSurvey => answer = Some(InputAnswer::SurveyStarted(self.begin_survey())),
-            MachineInput::PollSurvey { id } => answer = Some(InputAnswer::Survey(self.continue_survey(id))),
+            MachineInput::StartSurvey => {
+                let id = self.surveys.start(&survey_view!(self), &mut context!(self));
+                answer = Some(InputAnswer::SurveyStarted(id));
+            }
+            MachineInput::PollSurvey { id } => {
+                let result = self.surveys.poll(id, &survey_view!(self), &mut context!(self));
+                answer = Some(InputAnswer::Survey(result));
+            }
             MachineInput::PlanRecovery { last_generation, number } => {
                 answer = Some(InputAnswer::RecoveryPlan(self.recovery_plan(last_generation, number)));
             }
@@ -426,7 +370,7 @@ impl Machine {
 
     /// The current view. `None` before the node has one.
     pub fn view(&self) -> Option<&Arc<View>> {
-        self.view.as_ref()
+        self.views.current()
     }
 
     /// The roles and their status, in order of installation.
@@ -491,7 +435,8 @@ impl Machine {
                 }
                 self.expire_requests();
                 self.groups.expire_requests(&mut context!(self));
-                self.expire_confirmations();
+                let state = self.event_log.as_ref().map(EventLog::cluster_state);
+                self.confirmations.handle_timer(state, &mut self.effects, &mut context!(self));
             }
             Timer::CheckCondition { round } => {
                 self.update_condition();
@@ -509,13 +454,13 @@ impl Machine {
                 }
             }
             Timer::Pull { .. } | Timer::Announce { .. } => {
-                let peers = output_routing::gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
+                let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
                 if let Some(log) = self.event_log.as_mut().filter(|_| self.phase == Phase::Member) {
                     log.handle_timer(timer, &peers, &mut context!(self));
                 }
             }
             Timer::Admission { attempt } => {
-                self.admission_client.send_request(attempt, &own_membership!(self), &mut context!(self));
+                self.admission.send_request(attempt, &own_membership!(self), &mut context!(self));
                 self.check_problems();
             }
             Timer::Offer { .. } | Timer::Compare { .. } if self.settings.has_bug(InjectedBug::ConfigsNotRepaired) => {}
@@ -529,7 +474,7 @@ impl Machine {
             }
             Timer::Roles => self.update_roles(),
             Timer::RunSteps => self.dispatch_runs(),
-            Timer::RunReports => self.relay.flush(&mut context!(self)),
+            Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
             Timer::RunQuestion { number } => self.expire_question(number),
         }
     }

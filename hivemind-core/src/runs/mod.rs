@@ -35,3 +35,11 @@ pub use journal::{DamagedJournal, Journal};
 pub use questions::OutputRequest;
 pub(crate) use questions::{Questions, answer_question, send_response};
 pub(crate) use relay::Relay;
+
+/// The parts of this subsystem that run inside the machine. They share no state.
+#[derive(Default)]
+pub(crate) struct Runs {
+    pub(crate) dispatcher: Dispatcher,
+    pub(crate) relay: Relay,
+    pub(crate) questions: Questions,
+}

@@ -1,0 +1,172 @@
+//! Makes this node a member and keeps its membership current, and helps other nodes to do the same. The control plane decides which nodes may join.
+//!
+//! | module | job |
+//! |---|---|
+//! | `client` | requests to join, to resume or to resync, and judges the answers |
+//! | `claim_verifier`, `join_responses` | decide when to believe an answer that no known voter gave |
+//! | `server` | answers the requests of other nodes |
+//! | `snapshot_transfer` | carries a cluster state from the server to the client |
+//! | `return_announcement`, `settings_update` | tell the cluster what has changed since the last start |
+
+mod claim_verifier;
+mod client;
+mod join_responses;
+mod return_announcement;
+mod server;
+mod settings_update;
+mod snapshot_transfer;
+
+use std::net::SocketAddr;
+
+use self::client::Client;
+use self::return_announcement::ReturnAnnouncement;
+use self::server::Server;
+pub(crate) use self::server::notify_copy;
+use self::settings_update::SettingsUpdate;
+use crate::cluster_state::ClusterState;
+use crate::context::Context;
+use crate::ids::{Index, NodeId, PublicKey};
+use crate::message::{ClusterSnapshot, EventBatch};
+use crate::own_membership::{NodeProfile, OwnMembership, Phase};
+use crate::time::Time;
+use crate::wire::command::Refusal;
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::event::Checkpoint;
+use crate::wire::member_info::MemberInfo;
+
+/// What the node must do after an answer.
+#[derive(Debug)]
+pub(crate) enum Output {
+    /// The join was granted. The node is a member under the new id once that is durable.
+    StoreGrant {
+        /// The new id.
+        node: NodeId,
+        /// The cluster state with which the node starts.
+        snapshot: Box<ClusterSnapshot>,
+    },
+    /// The node is still a member, and continues from its last position.
+    Resume,
+    /// The node is still a member, but needs a snapshot.
+    Resync,
+    /// The node is still a member, and continues from this snapshot.
+    Install(Box<ClusterSnapshot>),
+    /// The membership has ended on request, but this node did not receive the event. The node stops.
+    Left,
+    /// The membership has ended for another reason. The node joins again.
+    Rejoin,
+    /// The cluster refuses the join. The node stops.
+    Refused(Refusal),
+    /// Another process keeps this id. The node stops.
+    DuplicateId { node: NodeId },
+}
+
+/// What a member needs of its event log to answer other nodes.
+pub(crate) trait EventSource {
+    /// The result of all events so far.
+    fn cluster_state(&self) -> &ClusterState;
+
+    /// The signature of a voter for that state. `None` if this node has none.
+    fn checkpoint(&mut self, ctx: &Context<'_>) -> Option<Checkpoint>;
+
+    /// The signed events after `last` that a former member may see.
+    fn events_for_former_member(&mut self, last: Index, ctx: &Context<'_>) -> Option<EventBatch>;
+
+    /// Whether `peer` may get this many bytes now. If so, they count as sent.
+    fn use_rate_limit(&mut self, peer: NodeId, bytes: usize, ctx: &Context<'_>) -> bool;
+}
+
+/// The admission of this node, and of other nodes through it.
+#[derive(Debug)]
+pub(crate) struct Admission {
+    client: Client,
+    server: Server,
+    return_announcement: ReturnAnnouncement,
+    settings_update: SettingsUpdate,
+    /// The node is known to be a member still: it bootstrapped the cluster, its join was granted, another member said
+    /// so, or a quorum follows it.
+    membership_confirmed: bool,
+    /// The node proposed to end its own membership, and was not refused.
+    leave_requested: bool,
+}
+
+impl Admission {
+    /// `first_voters` are the keys of the voters that admitted this node.
+    pub(crate) fn new(seeds: Vec<SocketAddr>, awaits_seeds: bool, first_voters: Vec<PublicKey>) -> Self {
+        Admission {
+            client: Client::new(seeds, awaits_seeds, first_voters),
+            server: Server::default(),
+            return_announcement: ReturnAnnouncement::default(),
+            settings_update: SettingsUpdate::default(),
+            membership_confirmed: false,
+            leave_requested: false,
+        }
+    }
+
+    /// The next request goes to these seeds.
+    pub(crate) fn set_seeds(&mut self, seeds: Vec<SocketAddr>) {
+        self.client.set_seeds(seeds);
+    }
+
+    /// The node has proof that it is a member.
+    pub(crate) fn confirm_membership(&mut self) {
+        self.membership_confirmed = true;
+    }
+
+    /// Whether the node has been a member at some time since its start.
+    pub(crate) fn is_membership_confirmed(&self) -> bool {
+        self.membership_confirmed
+    }
+
+    /// The node has proposed to end its own membership.
+    pub(crate) fn on_leave_proposed(&mut self) {
+        self.leave_requested = true;
+    }
+
+    /// That proposal was certainly not committed.
+    pub(crate) fn on_leave_refused(&mut self) {
+        self.leave_requested = false;
+    }
+
+    fn end_of_membership(&self) -> Output {
+        if self.leave_requested { Output::Left } else { Output::Rejoin }
+    }
+
+    /// Sends what is due: the question whether this node is still a member, and on a voter the notice of a new generation.
+    pub(crate) fn handle_check_timer(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+        self.ask_if_still_a_member(own, ctx);
+        let Some(state) = own.cluster_state else { return };
+        if own.phase == Phase::Member && !own.is_degraded && state.is_voter(ctx.node) {
+            self.announce_generation(state, ctx);
+        }
+    }
+
+    /// The node has announced its next restart, so it must not report that one as finished.
+    pub(crate) fn on_restart_proposed(&mut self) {
+        self.return_announcement.next_restart_announced = true;
+    }
+
+    /// The operations that tell the cluster that this node is back, and at which addresses.
+    pub(crate) fn announce_return(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
+        self.return_announcement.start(own, ctx)
+    }
+
+    /// Those of them that are due again. `is_pending`: the node still waits for the outcome of the last ones.
+    pub(crate) fn repeat_return(&mut self, is_pending: bool, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
+        self.return_announcement.repeat(is_pending, own, ctx)
+    }
+
+    /// The operation that tells the cluster the roles, the vote and the features of this node, if one is due.
+    pub(crate) fn announce_settings(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Option<ControlOperation> {
+        self.settings_update.next_command(own, ctx)
+    }
+
+    /// The cluster has refused an operation that this node proposed for itself.
+    pub(crate) fn on_announcement_refused(&mut self, refusal: Refusal, now: Time) {
+        self.settings_update.on_refused(refusal, now);
+    }
+
+    /// Which settings the cluster does not admit, and what to do.
+    pub(crate) fn problem(&self, profile: &NodeProfile, member: &MemberInfo) -> Option<String> {
+        self.settings_update.problem(profile, member)
+    }
+}

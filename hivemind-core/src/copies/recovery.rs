@@ -1,0 +1,159 @@
+//! What operators do with the copies of regions on this node: list them, continue a region with one, save one, or delete one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::choice::{CopyInfo, HostCopies, RegionRecoveryError, choose, newest};
+use super::set_aside::SetAsideCopy;
+use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
+use crate::groups::{RegionCopy, snapshot_time};
+use crate::ids::{GroupId, NodeId};
+use crate::keys::Keys;
+use crate::own_membership::Phase;
+use crate::raft::{LogEnd, SnapshotEncoder};
+use crate::regions::{GLOBAL, Region};
+use crate::storage::Write;
+use crate::time::Timestamp;
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::region::RegionName;
+
+/// The number of voters of a region whose size the node has forgotten.
+const DEFAULT_SIZE: u8 = 3;
+
+/// The data of the control plane and of `global`, as this node has set them aside.
+pub(crate) struct ClusterCopy {
+    /// The time of the last change of `global`.
+    pub(crate) changed_at: Timestamp,
+    pub(crate) groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
+}
+
+impl RegionCopies {
+    /// This node's copy of one Raft group of a region.
+    pub(crate) fn region_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<RegionCopy> {
+        let replica = self.replica_copy(group, host).filter(|_| group.is_created_region());
+        let set_aside = self.set_aside.copies.iter().map(|copy| copy.label.info()).rfind(|copy| copy.group == group);
+        replica.or(set_aside).map(|copy| RegionCopy { end: copy.end, has_leader: copy.has_leader })
+    }
+
+    fn replica_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<CopyInfo> {
+        let label = self.set_aside.label_of(group);
+        let replica = |end| CopyInfo { is_replica: true, ..CopyInfo::new(label.map(|label| label.name), group, end) };
+        if let Some(log) = self.recovered_logs.get(&group) {
+            return LogEnd::of(log, snapshot_time).map(replica);
+        }
+        let RegionCopy { end, has_leader } = host.groups.region_copy(group, host.keys, host.settings, host.now)?;
+        let revision = host.groups.data::<Region>(group)?.revision().0;
+        let voters = host.groups.statuses().find(|status| status.group == group)?.voters;
+        Some(CopyInfo { revision: Some(revision), has_leader, voters, ..replica(end) })
+    }
+
+    /// All copies of regions that this node has, whether in use or set aside.
+    pub(crate) fn region_copies(&self, host: &HostView<'_>) -> HostCopies {
+        let node = host.identity.map_or(NodeId::NONE, |identity| identity.node);
+        let unlisted = self.unlisted_groups(host);
+        // A former voter keeps its last copy of `global`, but nothing depends on it.
+        let has_global = host.own.cluster_state.is_some_and(|state| state.raft_members().contains_key(&node));
+        let replicas = has_global.then_some(GLOBAL).into_iter().chain(host.own_groups()).filter_map(|group| self.replica_copy(group, host));
+        let replicas = replicas.map(|copy| CopyInfo { is_in_use: !unlisted.contains(&copy.group), ..copy });
+        let copies = replicas.chain(self.set_aside.copies.iter().map(|copy| copy.label.info())).collect();
+        HostCopies { host: host.own.profile.name.clone(), node, copies, stopped: host.groups.stopped() }
+    }
+
+    /// Chooses the copy of this node with which a region continues, and returns the operation to propose.
+    pub(crate) fn choose_region_copy(
+        &mut self,
+        name: &RegionName,
+        selected: Option<&str>,
+        others: &[HostCopies],
+        is_disk_full: bool,
+        host: &HostView<'_>,
+    ) -> Result<ControlOperation, RegionRecoveryError> {
+        if name.is_global() {
+            return Err(RegionRecoveryError::Global);
+        }
+        let has_quorum = host.own.phase == Phase::Member && !host.own.is_degraded;
+        let state = host.own.cluster_state.filter(|_| has_quorum).ok_or(RegionRecoveryError::NoQuorum)?;
+        let node = host.node;
+        let own = self.region_copies(host);
+        // This node knows only of its neighbors whether others hear them.
+        let neighbors = state.neighborhood_of(node).into_iter().flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
+        let is_heard = |other: &NodeId| state.restarting_until(*other).is_none() && !host.unreachable.contains(other);
+        let has_answered = |other: &NodeId| *other == node || others.iter().any(|host| host.node == *other);
+        let unanswered: BTreeSet<NodeId> = neighbors.filter(|other| is_heard(other) && !has_answered(other)).collect();
+        let copy = choose((state, name), selected, &own, (others, &unanswered))?;
+        if is_disk_full {
+            return Err(RegionRecoveryError::DiskFull);
+        }
+        let stored = self.set_aside.copies.iter().find(|stored| stored.label.info() == *copy);
+        if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(host.keys).map(drop))) {
+            return Err(RegionRecoveryError::Unreadable(error.to_string()));
+        }
+        let current = state.region(name);
+        let command = match current {
+            Some((group, region)) if state.may_recover_region(node, region) => ControlOperation::RecoverRegion { node, group },
+            _ if state.may_have_region(node, name) => {
+                let label = stored.map_or(self.set_aside.labels.get(&copy.group), |stored| stored.label.region.as_ref());
+                let size = label.map_or(DEFAULT_SIZE, |label| label.size);
+                let replaces = current.map(|(group, _)| group);
+                ControlOperation::ContinueRegion { node, name: name.clone(), size, replaces }
+            }
+            _ => {
+                let regions = host.own.profile.roles.iter().filter_map(|role| RegionName::of_role(&role.name)).chain([name.clone()]);
+                let regions = regions.map(String::from).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(",");
+                return Err(RegionRecoveryError::NotAdmitted { region: name.clone(), host: own.host, regions });
+            }
+        };
+        self.replicas.selected = selected.map(|_| (name.clone(), copy.clone()));
+        Ok(command)
+    }
+
+    /// Starts the new group of a region with this node as its only voter. It continues the copy that the operator has selected, or the
+    /// newest one. All others of the region are set aside.
+    pub(super) fn continue_region(&mut self, group: GroupId, name: &RegionName, host: &mut HostAccess<'_>) {
+        let selected = self.replicas.selected.take_if(|(region, _)| region == name).map(|(_, copy)| copy);
+        let own = self.region_copies(&host.view());
+        let source = selected.as_ref().or_else(|| newest(own.of_region(name).map(|copy| ((), copy))).map(|((), copy)| copy));
+        if let Some(replica) = source.filter(|source| source.is_replica) {
+            self.end_group(replica.group, host);
+        }
+        // The log of a replica may have grown since. It is the last copy in the list.
+        let is_source = |copy: &&SetAsideCopy| {
+            source.is_some_and(|source| source.group == copy.label.group && (source.is_replica || source.end == copy.label.end))
+        };
+        let node = host.ctx.node;
+        let revision = hivemind_records::RegionState::first_revision(group);
+        let continued = self.set_aside.copies.iter().rfind(is_source).and_then(|copy| {
+            Some((copy.label.clone(), copy.with_data(self.files(), |data| data.continued_log(node, revision.0, host.ctx.keys)).ok()?))
+        });
+        let (Some((label, log)), Some(identity)) = (continued, &mut host.identity) else {
+            return host.groups.handle_failure(group, "this host has no copy to continue it with; see `hivemind region copies`".into());
+        };
+        identity.raft_groups.insert(group);
+        let writes = log.writes(group).into_iter().chain([Write::Identity(identity.clone())]).collect();
+        self.replicas.writing.insert(group);
+        let replacement = LogReplacement { group, new_log: NewLog::Continued { log, source: Box::new(label) } };
+        self.outputs.push_back(Output::ReplaceLog { writes, replacement });
+    }
+
+    /// The copy of `global` with this [id](CopyInfo::id), if it was set aside with the state of the control plane.
+    pub(crate) fn cluster_copy(&self, id: &str, keys: &dyn Keys) -> Option<ClusterCopy> {
+        let copy = self.set_aside.copies.iter().find(|copy| copy.label.info().id() == id)?;
+        let control = copy.label.control.clone()?;
+        let global = copy.with_data(self.files(), |data| data.encoder(keys)).ok()?;
+        let groups = BTreeMap::from([(GroupId::CONTROL, Box::new(control) as _), (GLOBAL, global)]);
+        Some(ClusterCopy { changed_at: copy.label.end.time, groups })
+    }
+
+    /// Deletes the copy with this [id](CopyInfo::id), unless the cluster uses it. Returns whether it did.
+    pub(crate) fn delete_unused_copy(&mut self, id: &str, host: &mut HostAccess<'_>) -> bool {
+        let Some(copy) = self.region_copies(&host.view()).copies.into_iter().find(|copy| copy.id() == id && !copy.is_in_use) else {
+            return false;
+        };
+        if copy.is_replica {
+            self.remove_group(copy.group, host);
+            self.clear_region_log(copy.group, None, Vec::new());
+            self.update_regions(host);
+        }
+        self.delete_copies(|stored| stored.label.info() == copy);
+        true
+    }
+}

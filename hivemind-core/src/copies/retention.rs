@@ -1,0 +1,244 @@
+//! Sets the copies of regions aside, and deletes them when that loses nothing. See `set_aside.rs` for the rule.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::set_aside::{CopyLabel, Place, SetAsideCopy};
+use super::{HostAccess, HostView, Output, RegionCopies};
+use crate::cluster_state::ClusterState;
+use crate::groups::FrozenCopy;
+use crate::ids::{GroupId, RequestId};
+use crate::injected_bug::InjectedBug;
+use crate::own_membership::Phase;
+use crate::raft::SnapshotEncoder;
+use crate::regions::{GLOBAL, Region, RegionQuery};
+use crate::storage::{RaftWrite, Write};
+use crate::time::Timestamp;
+use crate::wire::codec;
+use crate::wire::recovery::Recovery;
+use crate::wire::region::RegionName;
+
+/// A copy stays in the log of its group for this long. If it is still needed then, the node writes it to a slot.
+const CONFIRMATION_TIME: Duration = Duration::from_secs(10);
+/// The request with which the machine asks a group is this number plus the group. Drivers count their requests from 0.
+const FIRST_REQUEST: u64 = u64::MAX - (1 << 33);
+
+/// The group that the machine has asked with a request. `None` for the requests of the driver.
+pub(crate) fn asked_group(request: RequestId) -> Option<GroupId> {
+    u32::try_from(request.0.checked_sub(FIRST_REQUEST)?).ok().map(GroupId)
+}
+
+/// What a voter or learner has of the control plane. It is set aside with the copy of `global`: together they are a backup of the cluster.
+pub(crate) struct ControlCopy {
+    /// Encodes the replicated state.
+    pub(crate) encoder: Box<dyn SnapshotEncoder + Send>,
+    /// The cluster state in it.
+    pub(crate) cluster_state: ClusterState,
+}
+
+impl RegionCopies {
+    /// All data that this node has in its replica or log of a group.
+    fn freeze(&mut self, group: GroupId, host: &mut HostAccess<'_>) -> Option<(CopyLabel, Box<dyn FrozenCopy>)> {
+        debug_assert!(
+            !self.recovered_logs.contains_key(&group) || host.groups.runs(group).is_none(),
+            "an old log hides the replica of {group:?}"
+        );
+        let identity = host.identity.as_ref()?;
+        let node = identity.node;
+        let history = identity.epoch.history();
+        let (end, data) = match self.recovered_logs.get(&group) {
+            // The node has not acknowledged anything of a log that its identity does not list.
+            Some(_) if !identity.raft_groups.contains(&group) => return None,
+            Some(log) => Region::group(group, "").with_files(self.files()).freeze_log(node, log, host.raft_seed, &mut host.ctx)?,
+            None => host.groups.data::<Region>(group).and_then(|_| host.groups.freeze(group, host.ctx.keys))?,
+        };
+        let region = self.set_aside.label_of(group);
+        Some((CopyLabel { region, group, history, end, revision: data.revision(host.ctx.keys), control: None }, data))
+    }
+
+    /// Stops the replica of a group that has removed this node. A log that could not be read or written stays as it is.
+    pub(super) fn retire_replica(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
+        let frozen = self.freeze(group, host);
+        let Some(ballot) = host.groups.stop_region(group) else { return };
+        match frozen {
+            Some((label, data)) => {
+                let place = Place::Log { data, ballot: Some(ballot), until: host.ctx.now.time + CONFIRMATION_TIME };
+                self.set_aside.copies.push(SetAsideCopy { label, place });
+            }
+            None => self.clear_region_log(group, Some(ballot), Vec::new()),
+        }
+    }
+
+    /// Stops a group for good, and sets its data aside. The identity keeps the group, so that the node never votes there without its log.
+    pub(super) fn end_group(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
+        if let Some((label, data)) = self.freeze(group, host) {
+            let place = Place::Log { data, ballot: None, until: host.ctx.now.time + CONFIRMATION_TIME };
+            self.set_aside.copies.push(SetAsideCopy { label, place });
+        }
+        self.remove_group(group, host);
+    }
+
+    /// Moves the selected copies from their logs to slots.
+    pub(super) fn store_copies(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) {
+        for SetAsideCopy { label, place } in self.set_aside.take(|copy| matches!(copy.place, Place::Log { .. }) && is_selected(copy)) {
+            if let Place::Log { data, ballot, .. } = place {
+                let group = label.group;
+                let write = self.set_aside.store(label, &*data);
+                self.clear_region_log(group, ballot, vec![write]);
+            }
+        }
+    }
+
+    pub(super) fn delete_copies(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) {
+        for SetAsideCopy { label, place } in self.set_aside.take(is_selected) {
+            match place {
+                Place::Log { ballot, .. } => self.clear_region_log(label.group, ballot, Vec::new()),
+                Place::Slot { slot, .. } => {
+                    let write = Write::Raft { group: slot, write: RaftWrite::Clear { hard_state: None } };
+                    self.outputs.push_back(Output::Persist(write));
+                }
+            }
+        }
+    }
+
+    /// Sets all copies aside, because the node gives up its id.
+    pub(crate) fn set_all_copies_aside(&mut self, control: Option<ControlCopy>, host: &mut HostAccess<'_>) {
+        if host.ctx.settings.has_bug(InjectedBug::ReplacedVoterDeletesCopy) {
+            return;
+        }
+        self.remember_region_labels(&host.view());
+        self.set_global_aside(None, control, host);
+        let groups: Vec<GroupId> = host.view().own_groups().collect();
+        for group in groups {
+            self.end_group(group, host);
+        }
+        self.store_copies(|_| true);
+    }
+
+    /// Sets aside the copy of `global`, and the copies of groups whose ids the next generation will use again. Such groups
+    /// exist if the node has followed another recovery with the same number.
+    pub(crate) fn set_copies_aside_for(&mut self, recovery: &Recovery, control: Option<ControlCopy>, host: &mut HostAccess<'_>) {
+        self.set_global_aside(Some(recovery), control, host);
+        let is_reused = |group: &GroupId| group.generation() >= recovery.epoch.generation;
+        let reused: BTreeSet<GroupId> = host.view().own_groups().chain(host.groups.regions()).filter(is_reused).collect();
+        for group in reused {
+            self.end_group(group, host);
+            self.set_aside.labels.remove(&group);
+        }
+        self.store_copies(|copy| is_reused(&copy.label.group));
+        if let Some(identity) = &mut host.identity {
+            identity.raft_groups.retain(|group| !is_reused(group));
+        }
+    }
+
+    /// Sets the copy of `global` aside with the state of the control plane, before the node drops both logs.
+    fn set_global_aside(&mut self, recovery: Option<&Recovery>, control: Option<ControlCopy>, host: &mut HostAccess<'_>) {
+        let Some((mut label, data)) = self.freeze(GLOBAL, host) else { return };
+        if let Some(recovery) = recovery {
+            if host.ctx.settings.has_bug(InjectedBug::FormerVoterDeletesGlobal) {
+                return;
+            }
+            let is_continued = control.as_ref().is_some_and(|control| control.cluster_state.is_continued_by(recovery));
+            if is_continued && keeps_all_of_global(recovery, &host.view()) {
+                label.history = recovery.epoch.history();
+            }
+        }
+        label.control = control.map(|mut control| {
+            let mut bytes = Vec::new();
+            let _complete = control.encoder.encode_next(usize::MAX, &mut bytes);
+            bytes.into()
+        });
+        let write = self.set_aside.store(label, &*data);
+        self.outputs.push_back(Output::Persist(write));
+    }
+
+    pub(super) fn delete_copies_of_deleted_regions(&mut self, host: &HostView<'_>) {
+        let Some(state) = host.own.cluster_state else { return };
+        let is_deleted = |label: &&CopyLabel| {
+            !is_of_other_history(label, state) && label.name().is_some_and(|name| self.replicas.is_deleted(state, name, label.group))
+        };
+        let labels = self.set_aside.copies.iter().map(|copy| &copy.label).filter(|label| label.group != GLOBAL);
+        let deleted: Vec<CopyLabel> = labels.filter(is_deleted).cloned().collect();
+        self.delete_copies(|copy| deleted.contains(&copy.label));
+    }
+
+    /// Asks the groups of the copies to confirm a read, and stores the copies that have waited long enough.
+    pub(crate) fn review_copies(&mut self, host: &mut HostAccess<'_>) {
+        let now = host.ctx.now.time;
+        self.store_copies(|copy| matches!(copy.place, Place::Log { until, .. } if until <= now));
+        let Some(state) = host.own.cluster_state else { return };
+        let held = self.set_aside.copies.iter().filter(|copy| is_held_by_group(&copy.label, state, &host.view()));
+        let groups: Vec<GroupId> = held.map(|copy| copy.label.group).collect();
+        for group in groups {
+            if self.replicas.asked.insert(group) {
+                let request = RequestId(FIRST_REQUEST + u64::from(group.0));
+                let query = codec::encode(&RegionQuery::Streams);
+                host.groups.query(request, group, query.into(), true, &mut host.ctx);
+            }
+        }
+    }
+
+    /// A group has confirmed a linearizable read, or has not.
+    pub(crate) fn on_group_confirmation(&mut self, group: GroupId, is_confirmed: bool, host: &HostView<'_>) {
+        // An answer to a question from a former membership or generation proves nothing.
+        let was_asked = self.replicas.asked.remove(&group);
+        if !is_confirmed || !was_asked || host.own.phase != Phase::Member {
+            return;
+        }
+        let Some(state) = host.own.cluster_state else { return };
+        let labels = self.set_aside.copies.iter().map(|copy| &copy.label);
+        let held: Vec<CopyLabel> = labels.filter(|label| label.group == group && is_held_by_group(label, state, host)).cloned().collect();
+        self.delete_copies(|copy| held.contains(&copy.label));
+    }
+
+    /// The groups whose data this node has in a replica, although the cluster state does not list it as a member.
+    pub(crate) fn unlisted_groups(&self, host: &HostView<'_>) -> BTreeSet<GroupId> {
+        let Some((state, identity)) = host.own.cluster_state.zip(host.identity) else { return BTreeSet::new() };
+        let is_listed = |group| state.regions().get(&group).is_some_and(|region| region.has_member(identity.node));
+        host.own_groups().filter(|group| !is_listed(*group) && self.has_replica_data(*group, host)).collect()
+    }
+
+    /// One problem for each region of which this node has a copy that the cluster does not use.
+    pub(crate) fn copy_problems(&self, host: &HostView<'_>) -> Vec<String> {
+        let unlisted = self.unlisted_groups(host).into_iter().map(|group| self.set_aside.labels.get(&group).map(|label| &label.name));
+        let names: BTreeSet<Option<&RegionName>> = self.set_aside.copies.iter().map(|copy| copy.label.name()).chain(unlisted).collect();
+        let set_aside = names.into_iter().map(|name| {
+            let region = name.map_or_else(|| "an unknown region".to_owned(), |name| format!("the region {name}"));
+            format!(
+                "this host has set aside a copy of {region}, because it may have records that no running voter has; `hivemind region copies` \
+                 lists all copies, and says how to use or delete one"
+            )
+        });
+        let unreadable = self.set_aside.unreadable.iter().filter_map(|slot| slot.slot_number()).map(|number| {
+            format!(
+                "the copy of a region in the file set-aside/{number} of the data folder is damaged, or of a newer version; upgrade this host, or \
+                 move the file elsewhere and restart the daemon"
+            )
+        });
+        set_aside.chain(unreadable).collect()
+    }
+}
+
+/// Whether a copy is not needed any more if its group confirms a read.
+fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>) -> bool {
+    if label.group != GLOBAL {
+        return state.regions().contains_key(&label.group) && !is_of_other_history(label, state);
+    }
+    // Directly after a recovery, the only voter has the only other copy.
+    let has_two_copies = state.voters().count() > 1 || host.groups.runs(GLOBAL).is_some();
+    label.history == state.epoch().history() && (has_two_copies || host.settings.control.voters == 1)
+}
+
+/// Whether a recovery that continues the generation of this node has all records that this node has of `global`.
+fn keeps_all_of_global(recovery: &Recovery, host: &HostView<'_>) -> bool {
+    let Some(&kept) = recovery.kept_until.get(&GLOBAL) else { return false };
+    // The recovery names only the time of its last command. Of several records with that time, it may lack some.
+    let written_after = |time| host.groups.changes_after(&[(GLOBAL, time)].into(), 2, host.keys).len();
+    written_after(kept) == 0 && written_after(Timestamp(kept.0.saturating_sub(1))) <= 1
+}
+
+/// Whether the cluster may use the id of a copy's group for another group: two recoveries began a generation with the same number.
+fn is_of_other_history(label: &CopyLabel, state: &ClusterState) -> bool {
+    let (generation, tag) = label.history;
+    label.group.generation() == generation && state.epoch().generation == generation && state.epoch().tag != tag
+}

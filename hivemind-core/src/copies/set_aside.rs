@@ -1,0 +1,209 @@
+//! The copies of regions that this node has set aside.
+//!
+//! A node that stops a replica for good sets its data aside. It deletes the copy in three cases:
+//! - the same Raft group confirms a linearizable read, so a running majority has all acknowledged records of the copy;
+//! - an operator has deleted the region, or this copy;
+//! - the region continues with this copy on this node.
+//!
+//! Each copy has a *slot* on disk ([`GroupId::slot`]), which belongs to no node id, and stays when the Raft logs are dropped.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_records::store::{Files, ReadError};
+use serde::{Deserialize, Serialize};
+
+use super::choice::CopyInfo;
+use crate::groups::{FrozenCopy, LogEnd, SnapshotError};
+use crate::ids::{Epoch, GroupId};
+use crate::keys::Keys;
+use crate::regions::{GLOBAL, Region};
+use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
+use crate::time::Time;
+use crate::wire::codec;
+use crate::wire::region::{RegionInfo, RegionName};
+
+/// The version of the format of a slot.
+const VERSION: u8 = 1;
+/// The maximum size of an encoded [`CopyLabel`], which can contain the state of the control plane.
+const MAX_LABEL_BYTES: usize = 1 << 30;
+
+/// What the cluster state said about a region. Its log does not contain that.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct RegionLabel {
+    pub(super) name: RegionName,
+    /// The number of voters that it should have.
+    pub(super) size: u8,
+}
+
+/// Describes a copy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct CopyLabel {
+    /// `None` if the node has forgotten it together with its cache.
+    pub(super) region: Option<RegionLabel>,
+    pub(super) group: GroupId,
+    /// The history of the cluster in which the group has all acknowledged records of the copy: a generation and its tag.
+    pub(super) history: (u16, u64),
+    pub(super) end: LogEnd,
+    pub(super) revision: u64,
+    /// For the region `global`: the snapshot of the control plane. Together they are a backup of the cluster.
+    pub(super) control: Option<Bytes>,
+}
+
+impl CopyLabel {
+    pub(super) fn name(&self) -> Option<&RegionName> {
+        self.region.as_ref().map(|region| &region.name)
+    }
+
+    pub(super) fn info(&self) -> CopyInfo {
+        CopyInfo { revision: Some(self.revision), ..CopyInfo::new(self.name().cloned(), self.group, self.end) }
+    }
+}
+
+/// Where the data of a copy is.
+pub(super) enum Place {
+    /// Still in the log of its group. The node waits a moment, so that an ordinary replacement of a voter writes no copy.
+    Log {
+        data: Box<dyn FrozenCopy>,
+        /// What remains of the log: the term and the vote.
+        ballot: Option<Bytes>,
+        /// When the copy moves to a slot.
+        until: Time,
+    },
+    /// In a slot, with this encoding.
+    Slot { slot: GroupId, data: Bytes },
+}
+
+pub(super) struct SetAsideCopy {
+    pub(super) label: CopyLabel,
+    pub(super) place: Place,
+}
+
+impl SetAsideCopy {
+    /// Calls a function with the data.
+    ///
+    /// # Errors
+    /// [`SnapshotError`]: a newer version wrote the data, or one of its files is damaged.
+    pub(super) fn with_data<T>(
+        &self,
+        files: Option<&Arc<dyn Files>>,
+        call: impl FnOnce(&dyn FrozenCopy) -> Result<T, ReadError>,
+    ) -> Result<T, SnapshotError> {
+        let called = match &self.place {
+            Place::Log { data, .. } => call(&**data),
+            Place::Slot { data, .. } => call(&*Region::group(self.label.group, "").with_files(files).decode_copy(data)?),
+        };
+        called.map_err(|_| SnapshotError::Inconsistent("a file of its records is damaged or missing"))
+    }
+}
+
+/// The label and the data of the copy in a slot. `None` if it is damaged, or of a newer version.
+pub(super) fn decode_slot(bytes: &Bytes) -> Option<(CopyLabel, Bytes)> {
+    let (label, read) = codec::decode_prefix::<CopyLabel, MAX_LABEL_BYTES>(bytes.strip_prefix(&[VERSION])?).ok()?;
+    Some((label, bytes.slice(1 + read..)))
+}
+
+#[derive(Default)]
+pub(super) struct SetAsideCopies {
+    pub(super) copies: Vec<SetAsideCopy>,
+    /// The slots whose content is damaged, or of a newer version. They are never changed.
+    pub(super) unreadable: BTreeSet<GroupId>,
+    /// The regions of the Raft groups in which this node takes part.
+    pub(super) labels: BTreeMap<GroupId, RegionLabel>,
+    /// [`Self::labels`] on disk.
+    stored_labels: BTreeMap<GroupId, RegionLabel>,
+}
+
+impl SetAsideCopies {
+    /// Takes the slots out of the logs that the node found on disk.
+    pub(super) fn extract(logs: &mut BTreeMap<GroupId, RecoveredRaftLog>) -> Self {
+        let mut found = SetAsideCopies::default();
+        for (slot, log) in logs.extract_if(.., |group, _| group.slot_number().is_some()) {
+            let Some(RaftSnapshot { bytes, .. }) = log.snapshot else { continue };
+            let body = bytes.strip_prefix(&[VERSION]).unwrap_or_default();
+            if slot == GroupId::REGION_LABELS {
+                found.stored_labels = codec::decode::<_, { 1 << 20 }>(body).unwrap_or_default();
+            } else if let Some((label, data)) = decode_slot(&bytes) {
+                found.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data } });
+            } else {
+                found.unreadable.insert(slot);
+            }
+        }
+        found.labels = found.stored_labels.clone();
+        found
+    }
+
+    /// The region of a group in which this node takes part.
+    pub(super) fn label_of(&self, group: GroupId) -> Option<RegionLabel> {
+        if group == GLOBAL {
+            let name = RegionName::new(RegionName::GLOBAL).expect("a valid name");
+            return Some(RegionLabel { name, size: 1 });
+        }
+        self.labels.get(&group).cloned()
+    }
+
+    /// The write that stores [`Self::labels`], if they have changed.
+    pub(super) fn store_labels(&mut self) -> Option<Write> {
+        (self.labels != self.stored_labels).then(|| {
+            self.stored_labels = self.labels.clone();
+            write_slot(GroupId::REGION_LABELS, [&[VERSION], &codec::encode(&self.labels)[..]].concat().into())
+        })
+    }
+
+    /// Puts a copy into a free slot, and returns the write. A copy that is there already is replaced: a crash may have come before its log
+    /// was cleared.
+    pub(super) fn store(&mut self, label: CopyLabel, data: &dyn FrozenCopy) -> Write {
+        let slot_of = |copy: &SetAsideCopy| if let Place::Slot { slot, .. } = copy.place { Some(slot) } else { None };
+        let is_same =
+            |copy: &SetAsideCopy| (copy.label.group, copy.label.end, copy.label.revision) == (label.group, label.end, label.revision);
+        let same = self.take(|copy| is_same(copy) && slot_of(copy).is_some()).first().and_then(slot_of);
+        let is_free = |slot: &GroupId| !self.unreadable.contains(slot) && self.copies.iter().all(|copy| slot_of(copy) != Some(*slot));
+        let slot = same.or_else(|| (1..u16::MAX).map(GroupId::slot).find(is_free)).expect("the disk is full before all slots are");
+        let mut bytes = vec![VERSION];
+        codec::encode_into(&label, &mut bytes);
+        let start = bytes.len();
+        data.encode(&mut bytes);
+        let bytes = Bytes::from(bytes);
+        self.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data: bytes.slice(start..) } });
+        write_slot(slot, bytes)
+    }
+
+    /// Removes the selected copies from the list.
+    pub(super) fn take(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) -> Vec<SetAsideCopy> {
+        self.copies.extract_if(.., |copy| is_selected(copy)).collect()
+    }
+
+    /// Whether the log of a group contains a copy that is set aside.
+    pub(super) fn is_in_log(&self, group: GroupId) -> bool {
+        self.copies.iter().any(|copy| copy.label.group == group && matches!(copy.place, Place::Log { .. }))
+    }
+}
+
+/// The slots of an empty disk, to which a backup is restored.
+#[derive(Default)]
+pub(crate) struct RestoredCopies(SetAsideCopies);
+
+impl RestoredCopies {
+    /// Returns the write that sets the snapshot of a region aside, in the generation of `epoch`.
+    ///
+    /// # Errors
+    /// [`SnapshotError`]: the snapshot is damaged, or of a newer version.
+    pub(crate) fn add(
+        &mut self,
+        group: GroupId,
+        region: &RegionInfo,
+        snapshot: &[u8],
+        epoch: Epoch,
+        keys: &dyn Keys,
+    ) -> Result<Write, SnapshotError> {
+        let (end, data) = Region::group(group, "").copy_of_snapshot(snapshot)?;
+        let region = Some(RegionLabel { name: region.name.clone(), size: region.size });
+        let label = CopyLabel { region, group, history: epoch.history(), end, revision: data.revision(keys), control: None };
+        Ok(self.0.store(label, &*data))
+    }
+}
+
+fn write_slot(slot: GroupId, bytes: Bytes) -> Write {
+    Write::Raft { group: slot, write: RaftWrite::Snapshot(RaftSnapshot { index: 0, term: 0, bytes }) }
+}

@@ -1,0 +1,393 @@
+//! Finds the problems of this node, tells them to the voters, and lists those of the whole cluster.
+
+use std::collections::BTreeSet;
+
+use super::problem_monitor::MAX_LISTED;
+use crate::cluster_state::ClusterState;
+use crate::context::DropReason;
+use crate::control::{ControlPlane, VoterProblem};
+use crate::events::EventLog;
+use crate::frame::Channel;
+use crate::ids::{NodeId, NodeName, RequestId};
+use crate::machine::frames::peer_table::RefusedCopy;
+use crate::machine::interface::effect::Reply;
+use crate::machine::recovery::recovery_notice;
+use crate::machine::{Machine, Phase};
+use crate::message::{MembershipMessage, Message, ProblemsMessage};
+use crate::problem::{Finding, MAX_PROBLEMS, MemberProblem, Problem, ProblemKind};
+use crate::wire::command::VoterOverride;
+
+/// The maximum number of unreachable members that a node reports.
+const MAX_UNREACHABLE: usize = 8;
+/// The maximum number of absent hosts that are listed one by one.
+const MAX_ABSENT: usize = 8;
+
+impl Machine {
+    /// Checks what is wrong now, and tells the voters if that changed.
+    pub(crate) fn check_problems(&mut self) {
+        self.clocks.update(self.now.time);
+        let without_answer: BTreeSet<NodeId> = self.problems.without_answer(self.now.time).collect();
+        let mut findings = self.findings(&without_answer);
+        if let Some(notice) = self.recovery_notice().cloned() {
+            self.problems.restore(&notice, self.now.time);
+            findings.push(notice.finding);
+        }
+        let reports = self.problems.update(findings.into_iter(), self.now);
+        self.out.reports.extend(reports);
+        for request in self.problems.take_expired(&self.timers.links, self.now.time) {
+            let problems = self.cluster_problems(MAX_LISTED).unwrap_or_else(|| self.own_problems());
+            self.effects.reply(request, Reply::Problems { problems, is_complete: false });
+        }
+        let own = self.node();
+        let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
+        for node in self.problems.due_pings(|node| log.cluster_state().is_member(node), self.now.time) {
+            context!(self).send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+        }
+        let is_large = log.cluster_state().turns_at_voters() > 1;
+        if let Some(problems) = self.problems.report(is_large, self.now.time) {
+            let mut voters: Vec<NodeId> = log.cluster_state().voters().filter(|voter| *voter != own).collect();
+            // In a large cluster, each report needs a new connection. The voter passes it on.
+            if is_large {
+                voters = self.rng.sample(&voters, 1);
+            }
+            for voter in voters {
+                let report = Message::Problems(ProblemsMessage::Report(problems.clone()));
+                context!(self).send(voter, Channel::Ordered, report);
+            }
+        }
+    }
+
+    fn own_problems(&self) -> Vec<MemberProblem> {
+        let own = self.problems.own_up_to(MAX_LISTED).into_iter();
+        own.map(|problem| MemberProblem { member: self.profile.name.clone(), problem }).collect()
+    }
+
+    /// What to know about the last recovery of the cluster.
+    fn recovery_notice(&self) -> Option<&Problem> {
+        let notice = self.identity.as_ref()?.recovery_notice.as_ref();
+        notice.filter(|notice| recovery_notice::is_current(notice, self.now.wall))
+    }
+
+    /// `without_answer`: members that this node cannot connect to.
+    fn findings(&self, without_answer: &BTreeSet<NodeId>) -> Vec<Finding> {
+        let mut found = Vec::new();
+        let mut add = |kind, message: String| found.push(Finding { kind, message });
+        if self.condition_monitor.condition().degraded {
+            add(ProblemKind::NoQuorum, self.no_quorum_problem());
+        }
+        if self.phase != Phase::Member {
+            let message = match self.identity.as_ref().filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing) {
+                Some(identity) => format!(
+                    "this host follows generation {} of the cluster, but no voter of that generation accepts it. If these run, it joined after the \
+                     backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token. If the other voters are lost for good, see `hivemind recover --help`",
+                    identity.epoch.generation
+                ),
+                None => {
+                    "this host has no contact with a member that confirms its membership; run `hivemind doctor`, and see its log".to_owned()
+                }
+            };
+            add(ProblemKind::NotAMember, message);
+        }
+        self.copies.lost_copy_problem(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Storage, message));
+        let damaged_copy = self.copies.damaged_file_problem();
+        self.groups.copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
+        self.groups.log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
+        self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
+        for (role, status) in self.roles.statuses() {
+            if let Some(panic) = &status.failing {
+                add(ProblemKind::Role, format!("the role {} failed, which is a bug: {panic}", role.name));
+            }
+        }
+        if let Some(host) = self.problems.unconfirmed_recovery(self.now.time) {
+            let message = format!(
+                "the cluster was recovered on {host}, but its recovery key did not sign that. If it is true, run `hivemind recover` there, which \
+                 prints the command for this host. If it was a mistake, evict {host}, move its data folder aside, and let it join again. If somebody \
+                 tests a backup, stop that test"
+            );
+            add(ProblemKind::UnconfirmedRecovery, message);
+        }
+        // Without a majority of the voters, no region has a leader either.
+        if !self.condition_monitor.condition().degraded {
+            let problems = self.groups.problems(&self.copies.unlisted_groups(&self.host_view()), &self.settings, self.now.time);
+            problems.into_iter().for_each(|message| add(ProblemKind::Region, message));
+        }
+        self.copies.copy_problems(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Region, message));
+        if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) {
+            self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
+            self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
+            self.delayed_features(state).into_iter().for_each(|message| add(ProblemKind::Settings, message));
+            self.region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
+            self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
+        }
+        found.extend_from_slice(&self.problems.driver_findings);
+        found
+    }
+
+    fn no_quorum_problem(&self) -> String {
+        if let Some((host, generation)) = self.sole_recovered_voter() {
+            return format!(
+                "{host}, the only voter since the recovery to generation {generation}, does not answer; start it, or check the network. Former voters \
+                 cannot replace it by starting: this host does not follow them. If it is lost for good, run only one former voter, and on it \
+                 `hivemind recover`. If none has its data, see `hivemind restore --help`"
+            );
+        }
+        let message = if self.reaches_nobody() {
+            "this host reaches no other member. Check its network and firewall first: the others may work without it. If all hosts have new addresses, \
+             add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, stop the \
+             daemon, and join with a new token"
+        } else {
+            "no majority of the voters answers, so no host can join or leave, and no records of the region global can be written; start the missing voters. If they are lost for good, see \
+             `hivemind recover --help`, or, if all are lost, `hivemind restore --help`"
+        };
+        message.to_owned()
+    }
+
+    /// The other host on which the cluster was recovered, and the generation, if that host is still the only voter.
+    fn sole_recovered_voter(&self) -> Option<(&NodeName, u16)> {
+        let state = self.event_log.as_ref()?.cluster_state();
+        let recovery = &state.recovery()?.recovery;
+        let voter = state.member_by_key(&recovery.voter).filter(|voter| voter.node != self.node())?;
+        state.voters().eq([voter.node]).then_some((&voter.name, recovery.epoch.generation))
+    }
+
+    /// Problems of the voters, on voters and learners.
+    fn voter_problems(&self, state: &ClusterState) -> Vec<(ProblemKind, String)> {
+        let Some(control) = self.control.as_ref().filter(|control| control.is_voter_or_learner()) else { return Vec::new() };
+        let describe = |problem: VoterProblem| match problem {
+            VoterProblem::NotFollowing { node } => (ProblemKind::VoterNotFollowing, problem.describe(&name_of(state, node))),
+            VoterProblem::DiskHangs => (ProblemKind::DiskHangs, problem.describe("")),
+        };
+        let mut problems: Vec<_> = control.problems(self.now.time, &self.settings.control).into_iter().map(describe).collect();
+        let (voters, wanted) = (state.voters().count(), self.settings.control.voters);
+        let tolerated = voters.saturating_sub(1) / 2;
+        if voters < wanted && state.member_ids().len() > 1 {
+            let consequence = match tolerated {
+                0 => "If one fails, no host can join or leave until it returns".to_owned(),
+                _ => format!("The cluster survives the failure of {tolerated}"),
+            };
+            let overrides = control.voter_overrides().unwrap_or_default();
+            let excluded = overrides.iter().find(|(_, decision)| *decision == VoterOverride::Never);
+            let advice = match excluded {
+                Some((node, _)) => format!("Run `hivemind voters add {}`, which an operator removed", name_of(state, *node)),
+                None => "Join another host with `--voter`. Or run `hivemind member set NAME --voter`, set `voter = true` in the settings of that host, \
+                         and restart it"
+                    .to_owned(),
+            };
+            let message = format!("only {voters} of {wanted} voters are there. {consequence}. {advice}");
+            problems.push((ProblemKind::FewVoters, message));
+        } else if voters > 0 && voters.is_multiple_of(2) {
+            let message = format!("{voters} voters survive the failure of {tolerated}, the same as {}; add or remove a voter", voters - 1);
+            problems.push((ProblemKind::EvenVoters, message));
+        }
+        problems
+    }
+
+    /// Whether it is a problem if this node cannot connect to a member. Behind NAT, it needs only voters and subscribers.
+    pub(crate) fn must_reach(&self, node: NodeId) -> bool {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
+        let is_subscriber = || state.member(node).is_some_and(|member| member.is_subscriber());
+        !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber()
+    }
+
+    /// Whether all other members are unreachable. Then the fault may be on this host.
+    fn reaches_nobody(&self) -> bool {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
+        let unreachable = self.membership.unreachable();
+        let is_probed = |node: NodeId| state.is_voter(node) || !(state.is_behind_nat(self.node()) || state.is_behind_nat(node));
+        let mut others = state.members().keys().filter(|node| **node != self.node() && is_probed(**node)).peekable();
+        others.peek().is_some() && others.all(|node| unreachable.contains(node))
+    }
+
+    /// Admitted hosts that are not members, on the leader. A host that left or was evicted is no longer admitted.
+    fn absent_hosts(&self, state: &ClusterState) -> Vec<String> {
+        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return Vec::new() };
+        let absent = control.absent_hosts(state, self.now);
+        let mut names: Vec<_> = absent.take(MAX_ABSENT + 1).collect();
+        if names.len() > MAX_ABSENT {
+            return vec![format!("more than {MAX_ABSENT} admitted hosts are absent; see `hivemind members --all`")];
+        }
+        names.sort_unstable();
+        let describe = |name| {
+            format!(
+                "{name} is absent: it is not running, or has no contact to the cluster. If it is gone for good, run `hivemind evict {name}`"
+            )
+        };
+        names.into_iter().map(describe).collect()
+    }
+
+    /// Regions without enough voters, on the leader.
+    fn region_problems(&self, state: &ClusterState) -> Vec<String> {
+        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return Vec::new() };
+        let lost = control.lost_regions().iter().map(|(region, failed)| {
+            let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
+            // Evicted voters cannot return.
+            let start =
+                if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
+            format!(
+                "the region {region} cannot be written and has only stale reads, because it has lost the majority of its voters; {start}run \
+                 `hivemind region recover {region}` on a host that has a copy; `hivemind region copies` lists them"
+            )
+        });
+        let incomplete = state.regions().values().filter(|region| region.voters.len() < usize::from(region.size));
+        let incomplete = incomplete.filter(|region| control.lost_regions().iter().all(|(lost, _)| *lost != region.name)).map(|region| {
+            let (name, size) = (&region.name, region.size);
+            let consequence = match region.voters.len() {
+                0 => "so it is not ready".to_owned(),
+                voters => format!("and it has only {voters}"),
+            };
+            format!(
+                "the region {name} needs {size} hosts that take part in it, {consequence}; add \"{name}\" to `regions` in the settings of another host, and \
+                 restart it"
+            )
+        });
+        let working = state.regions().values().filter(|region| control.lost_regions().iter().all(|(lost, _)| *lost != region.name));
+        let down = working.flat_map(|region| {
+            region.voters.iter().filter(|voter| state.has_failed(**voter)).map(|voter| {
+                let name = &region.name;
+                let host = name_of(state, *voter);
+                format!(
+                    "{host} is down, and keeps its vote in the region {name} until another host replaces it; start it. If it is gone for good, add \
+                     \"{name}\" to `regions` in the settings of another host, and restart that"
+                )
+            })
+        });
+        lost.chain(incomplete).chain(down).collect()
+    }
+
+    /// Problems between this node and the other members.
+    fn member_problems(&self, state: &ClusterState, without_answer: &BTreeSet<NodeId>) -> Vec<(ProblemKind, String)> {
+        let unreachable: BTreeSet<NodeId> = self.membership.unreachable().iter().chain(without_answer).copied().collect();
+        let unreachable = unreachable.into_iter();
+        let is_restarting = |node: NodeId| state.restarting_until(node).is_some() && !state.is_awaited(node);
+        let unreachable = unreachable.filter(|node| state.is_member(*node) && !is_restarting(*node));
+        let describe = |node: NodeId| {
+            let address = state.member(node).and_then(|member| member.addresses.first()).map_or_else(String::new, |at| format!(" at {at}"));
+            let mut message = format!("cannot reach {}{address}; check its daemon, its network and the firewalls", name_of(state, node));
+            if state.is_behind_nat(node) {
+                message += ". It is behind NAT, so it must connect to this host";
+            } else if let Some(source) = self.peers.other_source(node).map(|source| source.ip()) {
+                message += &format!(
+                    ". Its packets came from {source}: if it is behind NAT, set `behind_nat = true` in its settings, and restart it"
+                );
+            }
+            (ProblemKind::Unreachable, message)
+        };
+        let mut problems: Vec<_> = unreachable.take(MAX_UNREACHABLE).map(describe).collect();
+        problems.extend(self.peers.copies(self.now.time).filter_map(|(key, RefusedCopy { original, copy, .. })| {
+            let name = &state.member_by_key(key)?.name;
+            let message = format!(
+                "two machines have the data folder of {name}: {}, which goes on, and {}, which was refused. On the one that is not {name}, delete \
+                 the folder and node.toml, and join under another name",
+                original.ip(),
+                copy.ip(),
+            );
+            Some((ProblemKind::CopiedIdentity, message))
+        }));
+        let Some(member) = state.member(self.node()) else { return problems };
+        problems.extend(state.missing_roles(member).map(|(missing, role)| {
+            let message = format!("no member has the role {missing}, which the role {role} requires; add a host with it");
+            (ProblemKind::MissingRole, message)
+        }));
+        let mut kinds = member.roles.iter().flat_map(|role| role.subscribes.iter().map(|kind| (&role.name, kind)));
+        if let Some((role, _)) = kinds.find(|(_, kind)| member.is_behind_nat() && state.listed_subscribers(kind).next().is_none()) {
+            let message = format!(
+                "the role {role} gets no configs, because this host is behind NAT; add the role {role} or observer to a host that is not behind NAT"
+            );
+            problems.push((ProblemKind::MissingRole, message));
+        }
+        let reduced = self.copies.profile_during_repair(&self.host_view());
+        let refused = self.admission.problem(reduced.as_ref().unwrap_or(&self.profile), member);
+        problems.extend(refused.map(|message| (ProblemKind::NotAdmitted, message)));
+        problems
+    }
+
+    /// Answers a request of the driver, or asks the voters.
+    pub(crate) fn list_problems(&mut self, request: RequestId) {
+        if let Some(problems) = self.complete_problems(MAX_LISTED) {
+            return self.effects.reply(request, Reply::Problems { problems, is_complete: true });
+        }
+        self.problems.wait_for_answer(request, self.now.time);
+        let voters: Vec<NodeId> = self.event_log.iter().flat_map(|log| log.cluster_state().voters()).collect();
+        for voter in voters {
+            context!(self).send(voter, Channel::Ordered, Message::Problems(ProblemsMessage::Request));
+        }
+    }
+
+    /// The problems of the whole cluster, if this node is a voter that knows them all.
+    fn complete_problems(&self, own_limit: usize) -> Option<Vec<MemberProblem>> {
+        self.cluster_problems(own_limit).filter(|_| self.problems.is_complete(self.now.time))
+    }
+
+    /// The problems that this node knows, if it is a voter: at most `own_limit` of its own.
+    fn cluster_problems(&self, own_limit: usize) -> Option<Vec<MemberProblem>> {
+        Some(self.problems.of_cluster(self.node(), own_limit, self.state_as_voter()?, self.now.time))
+    }
+
+    /// The cluster state, if this node is a voter.
+    fn state_as_voter(&self) -> Option<&ClusterState> {
+        self.control.as_ref().filter(|control| ControlPlane::is_voter_or_learner(control))?;
+        self.event_log.as_ref().map(EventLog::cluster_state).filter(|state| state.is_voter(self.node()))
+    }
+
+    /// Stores the problems of a member, if this node is a voter and has room. Returns whether it did.
+    fn store_report(&mut self, member: NodeId, problems: Vec<Problem>) -> bool {
+        if self.state_as_voter().is_none() {
+            return false;
+        }
+        let is_stored = self.problems.on_report(member, problems, self.now.time);
+        if !is_stored {
+            context!(self).report(crate::context::Report::Limit("members whose problems a voter keeps"));
+        }
+        is_stored
+    }
+
+    /// Handles messages about problems.
+    ///
+    /// # Errors
+    /// The reason why the message was dropped.
+    pub(crate) fn handle_problems_message(&mut self, from: NodeId, message: ProblemsMessage) -> Result<(), DropReason> {
+        match message {
+            ProblemsMessage::Report(mut problems) => {
+                problems.truncate(MAX_PROBLEMS);
+                let is_news = !problems.is_empty() || self.problems.has_report_of(from);
+                if self.store_report(from, problems.clone()) && is_news {
+                    let own = self.node();
+                    let voters = self.event_log.iter().flat_map(|log| log.cluster_state().voters());
+                    for voter in voters.filter(|voter| ![own, from].contains(voter)) {
+                        let forwarded = ProblemsMessage::Forwarded { member: from, problems: problems.clone() };
+                        context!(self).send(voter, Channel::Ordered, Message::Problems(forwarded));
+                    }
+                }
+            }
+            ProblemsMessage::Forwarded { member, problems } => {
+                // Another sender is not at fault: it may be a voter by an event that this node does not have yet.
+                if self.state_as_voter().is_some_and(|state| state.is_voter(from)) {
+                    self.store_report(member, problems);
+                }
+            }
+            ProblemsMessage::Request => {
+                if let Some(problems) = self.complete_problems(MAX_PROBLEMS) {
+                    context!(self).send(from, Channel::Ordered, Message::Problems(ProblemsMessage::Response(problems)));
+                }
+            }
+            ProblemsMessage::Response(mut problems) => {
+                let is_from_voter = self.event_log.as_ref().is_some_and(|log| log.cluster_state().is_voter(from));
+                if !is_from_voter || problems.len() > MAX_LISTED {
+                    return Err(DropReason::Invalid("a list of problems from a node that is not a voter, or a list that is too long"));
+                }
+                // The voters may not know the latest problems of this node yet.
+                problems.retain(|problem| problem.member != self.profile.name);
+                problems.extend(self.own_problems());
+                problems.sort_by_key(|one| (one.problem.since, one.member.clone()));
+                for request in self.problems.take_waiting() {
+                    self.effects.reply(request, Reply::Problems { problems: problems.clone(), is_complete: true });
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn name_of(state: &ClusterState, node: NodeId) -> String {
+    state.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string())
+}

@@ -1,0 +1,260 @@
+//! The inputs of a machine: everything that can happen to a node.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use crate::frame::Channel;
+use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
+use crate::machine::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
+use crate::message::GroupRequest;
+use crate::problem::Finding;
+use crate::runs::OutputRequest;
+use crate::storage::RecoveredRaftLog;
+use crate::wire::access::PresentedSecret;
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::host_config::Section;
+use crate::wire::recovery::{Recovery, SignedRecovery};
+use crate::wire::region::RegionName;
+use crate::wire::run::RunReport;
+use crate::wire::run_order::{OutputChunk, RunQuestion};
+
+/// Something that happened to a node. An [`Input`](crate::machine::Input) converts to it with `From`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum MachineInput {
+    /// Time passed. Early and additional timeouts are harmless.
+    Timeout,
+    /// A frame arrived.
+    Received {
+        /// The proven key of the sender.
+        peer: PublicKey,
+        /// The address of the sender.
+        source: SocketAddr,
+        /// Datagram or stream.
+        channel: Channel,
+        /// The encoded frame.
+        bytes: Bytes,
+        /// The time that the frame waited in this process. A node that reads its input late does not count the
+        /// silence of others.
+        queued_for: Duration,
+    },
+    /// A connection was lost, or could not be made.
+    Disconnected {
+        /// The key of the peer.
+        peer: PublicKey,
+    },
+    /// A measurement of a connection. Report it when the round trip has changed much, and about every 200 ms while a frame takes that long
+    /// and makes progress. A fast, idle connection needs no report.
+    Link {
+        /// The key of the peer.
+        peer: PublicKey,
+        /// The smoothed time of a round trip.
+        round_trip: Duration,
+        /// Whether bytes of an incomplete frame have arrived at either end since the last report.
+        has_progress: bool,
+    },
+    /// A frame was not sent, but the peer may be alive: the connection is still being made, this node reached a limit,
+    /// or the peer is busy.
+    ///
+    /// Reported once for each such [`Effect::Send`](crate::machine::Effect::Send) on [`Channel::Datagram`], but not for frames
+    /// that a connection accepted.
+    Unsent {
+        /// The key of the peer.
+        peer: PublicKey,
+    },
+    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered pings. Reported once per
+    /// attempt to connect, which may continue.
+    DialUnanswered {
+        /// The key of the peer.
+        peer: PublicKey,
+    },
+    /// The writes of an [`Effect::Store`](crate::machine::Effect::Store) are durable.
+    Stored {
+        /// The id of the batch.
+        write_id: WriteId,
+    },
+    /// A write failed. The node stops.
+    StoreFailed {
+        /// The id of the batch.
+        write_id: WriteId,
+        /// The error of the disk.
+        error: String,
+    },
+    /// A write to the log of a Raft group other than the control plane's failed. Only this group stops, until
+    /// [`MachineInput::GroupLogsReopened`].
+    GroupStoreFailed {
+        /// The failed write.
+        write_id: WriteId,
+        /// Why the write failed, for the log.
+        error: String,
+    },
+    /// The driver has tried to open those logs again, because the machine [awaits them](crate::machine::Machine::awaits_group_logs). All writes to them
+    /// must fail from the first failure until the machine does not await them any more.
+    GroupLogsReopened {
+        /// The last write before the attempt. The results of all writes to these logs up to this one were reported.
+        after: WriteId,
+        /// The log of each group, or why they still cannot be used. All of it is durable: what followed the last good sync was written again.
+        logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>,
+    },
+    /// The names of the seeds now resolve to other addresses. The next join request goes there.
+    SeedsChanged {
+        /// All addresses of seeds. They replace the known ones.
+        addresses: Vec<SocketAddr>,
+    },
+    /// Programs have registered something else for these hosts. See [`View::registered`](crate::view::View::registered).
+    Registered {
+        /// The new value for each host. `None`: nothing is registered any more.
+        hosts: Vec<(NodeId, Option<Bytes>)>,
+    },
+    /// Replaces the host's sections of these kinds. A section with an empty body is removed.
+    Publish {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// At most one section per kind.
+        sections: Vec<Section>,
+    },
+    /// Proposes an operation to the control plane.
+    Propose {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The operation to replicate.
+        operation: ControlOperation,
+    },
+    /// Proposes a command to a Raft group other than the control plane's.
+    ProposeToGroup {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The group.
+        group: GroupId,
+        /// The command.
+        command: GroupRequest,
+    },
+    /// The same, but the node goes on for 15 s more before it says that the outcome is unknown. The command is still applied at most once.
+    ProposePatiently {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The Raft group that applies the command.
+        group: GroupId,
+        /// The encoded command, with the credential of its caller.
+        command: GroupRequest,
+    },
+    /// Starts a linearizable read of a group's data, of which this node must have a copy.
+    ReadGroup {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The group.
+        group: GroupId,
+    },
+    /// Asks about a group's data. A node without a copy of the data asks a voter.
+    QueryGroup {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The group.
+        group: GroupId,
+        /// The query.
+        query: GroupRequest,
+        /// Whether the answer must include everything that was committed before the query.
+        is_linearizable: bool,
+    },
+    /// Waits until all voters have applied the events up to an index, but not for long.
+    ConfirmAtVoters {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The index of the last event.
+        index: Index,
+    },
+    /// Continues the cluster after it lost the majority of its voters: begins the generation of
+    /// [`MachineInput::PlanRecovery`], or follows the generation of another voter.
+    Recover {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// The statement, signed or not.
+        recovery: Box<SignedRecovery>,
+    },
+    /// What is wrong in the driver or in the outer half of a role. It replaces the former list.
+    DriverFindings {
+        /// The findings.
+        findings: Vec<Finding>,
+    },
+    /// Asks for the problems of the whole cluster.
+    ListProblems {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+    },
+    /// Asks a voter about hosts, or about the output of a command.
+    AskAboutRuns {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+        /// What the caller wants to know about runs.
+        question: RunQuestion,
+        /// `None`: the question has the rights of the node.
+        credential: Option<PresentedSecret>,
+    },
+    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has ended.
+    RunProgress {
+        /// The report for the voters.
+        report: RunReport,
+    },
+    /// Answers [`Effect::ReadOutput`](crate::machine::Effect::ReadOutput).
+    Output {
+        /// The request that the executor has answered.
+        request: OutputRequest,
+        /// `None`: this host has no such output.
+        chunk: Option<OutputChunk>,
+    },
+    /// Starts a linearizable read. The reply comes when the view includes everything that was committed
+    /// before this request.
+    Read {
+        /// Identifies the [`Reply`](crate::machine::Reply).
+        request: RequestId,
+    },
+    /// Workers have run [`Task`](crate::machine::Task)s. Additional reports are harmless.
+    TasksFinished,
+    /// Begins to ask the voters of all groups whether they could take part in a decision. Returns [`InputAnswer::SurveyStarted`].
+    StartSurvey,
+    /// Continues a survey. Repeat it every few milliseconds. Returns [`InputAnswer::Survey`].
+    PollSurvey {
+        /// The survey that was started.
+        id: SurveyId,
+    },
+    /// Asks what an operator must sign so that this node continues the cluster alone. Returns [`InputAnswer::RecoveryPlan`].
+    PlanRecovery {
+        /// The latest generation that any member knows.
+        last_generation: u16,
+        /// Decides between two recovered voters: members follow the one with the higher number.
+        number: u32,
+    },
+    /// Chooses the copy of this node with which a region continues. Returns [`InputAnswer::RegionRecoveryPlan`].
+    PlanRegionRecovery {
+        /// The name of the region.
+        name: RegionName,
+        /// The [id](crate::machine::CopyInfo::id) of the copy that the operator wants, even if another one is newer, or if it has another name.
+        selected: Option<String>,
+        /// The copies of the other hosts that have answered.
+        others: Vec<HostCopies>,
+    },
+    /// Deletes a copy of a region, unless the cluster uses it. Returns [`InputAnswer::RegionCopyDeleted`].
+    DeleteRegionCopy {
+        /// The [id](crate::machine::CopyInfo::id) of the copy.
+        id: String,
+    },
+}
+
+/// The answer to an input that the machine decides at once. An input with a [`RequestId`] gets a [`Reply`](crate::machine::Reply) instead.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum InputAnswer {
+    /// The id for [`MachineInput::PollSurvey`].
+    SurveyStarted(SurveyId),
+    /// What the voters have answered so far. `None` if too many other surveys have begun since.
+    Survey(Option<SurveyResult>),
+    /// The statement for [`MachineInput::Recover`].
+    RecoveryPlan(Result<Recovery, RecoveryError>),
+    /// The operation that continues the region, for [`MachineInput::Propose`].
+    RegionRecoveryPlan(Result<ControlOperation, RegionRecoveryError>),
+    /// Whether the copy existed, and was not in use.
+    RegionCopyDeleted(bool),
+}

@@ -1,0 +1,7 @@
+//! What a driver passes to a machine, and what it gets back.
+
+pub(super) mod effect;
+pub(super) mod input;
+pub(super) mod queries;
+pub(super) mod released_input;
+pub(super) mod status;

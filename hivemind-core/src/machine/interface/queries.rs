@@ -1,0 +1,71 @@
+//! What operators can ask a node about the cluster, besides its view.
+
+use std::net::SocketAddr;
+
+use crate::control::ControlPlane;
+use crate::events::EventLog;
+use crate::ids::{NodeId, NodeName, PublicKey};
+use crate::storage::Identity;
+use crate::wire::access::{EnrolledKey, TokenInfo};
+use crate::wire::command::VoterOverride;
+use crate::wire::event::LogEvent;
+
+/// Answers questions from the state of one node, without asking others.
+#[derive(Clone, Copy)]
+pub struct Queries<'a> {
+    /// `None` unless this node is a voter or learner.
+    pub(crate) control: Option<&'a ControlPlane>,
+    pub(crate) event_log: Option<&'a EventLog>,
+    pub(crate) identity: Option<&'a Identity>,
+}
+
+impl Queries<'_> {
+    /// The join tokens. `None` unless this node is a voter.
+    pub fn tokens(&self) -> Option<Vec<TokenInfo>> {
+        let tokens = self.control?.tokens()?;
+        Some(tokens.iter().map(|(&id, token)| TokenInfo { id, token: token.clone() }).collect())
+    }
+
+    /// All hosts that are admitted, members or not, by key. `None` unless this node is a voter.
+    pub fn enrolled_keys(&self) -> Option<Vec<EnrolledKey>> {
+        Some(self.control?.enrolled_keys()?.collect())
+    }
+
+    /// The operators' decisions on which members vote. `None` unless this node is a voter.
+    pub fn voter_overrides(&self) -> Option<Vec<(NodeId, VoterOverride)>> {
+        self.control?.voter_overrides()
+    }
+
+    /// The name for which a key is enrolled or a member, as far as this node knows.
+    pub fn admitted_name(&self, key: &PublicKey) -> Option<NodeName> {
+        let enrolled = self.control.and_then(|control| control.enrollment(key)).map(|enrolled| enrolled.name.clone());
+        enrolled.or_else(|| self.event_log?.cluster_state().member_by_key(key).map(|member| member.name.clone()))
+    }
+
+    /// The addresses of the member with this key, as far as this node knows.
+    pub fn addresses_of(&self, key: &PublicKey) -> Vec<SocketAddr> {
+        let member = self.event_log.and_then(|log| log.cluster_state().member_by_key(key));
+        member.map(|member| member.addresses.clone()).unwrap_or_default()
+    }
+
+    /// The addresses of the voters, as far as this node knows, without the member with this key.
+    pub fn voters_other_than(&self, key: &PublicKey) -> Vec<SocketAddr> {
+        let state = self.event_log.map(|log| log.cluster_state());
+        let voters = state.iter().flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
+        voters.filter(|voter| voter.key != *key).filter_map(|voter| voter.addresses.first().copied()).collect()
+    }
+
+    /// The address of the voter that began the generation which this node follows. The view may not contain that voter yet.
+    pub fn recovered_voter(&self) -> Option<SocketAddr> {
+        self.identity?.recovered_by.as_ref()?.address
+    }
+
+    /// The recent events that this node keeps, oldest first.
+    pub fn history(&self) -> Vec<LogEvent> {
+        let applied = self.control.map(ControlPlane::tail).unwrap_or_default();
+        let recent: Vec<LogEvent> = self.event_log.into_iter().flat_map(EventLog::recent_events).collect();
+        // The control plane of a voter that just restarted may be behind the event log.
+        let is_current = applied.last().map(|last| last.index) >= self.event_log.map(|log| log.position().index);
+        if is_current && applied.len() > recent.len() { applied } else { recent }
+    }
+}

@@ -1,0 +1,417 @@
+//! Changes of a node's own membership: it joins, becomes a learner or voter, leaves, or joins again.
+
+use std::collections::BTreeSet;
+
+use crate::admission::Output as AdmissionOutput;
+use crate::cluster_state::ClusterState;
+use crate::context::Report;
+use crate::control::ControlPlane;
+use crate::copies::RegionCopies;
+use crate::events::EventLog;
+use crate::frame::{Header, LeaderHeartbeat};
+use crate::ids::{GroupId, Index, NodeId, PublicKey};
+use crate::machine::effect_queue::AfterWrite;
+use crate::machine::health::clock_monitor::TOLERANCE_MS;
+use crate::machine::health::leader_heartbeat::HeartbeatSource;
+use crate::machine::requests::control_plane::ProposalOrigin;
+use crate::machine::{HaltReason, Machine, Phase, cluster_context, cluster_state_cache};
+use crate::message::{ClusterSnapshot, Message};
+use crate::own_membership::OwnMembership;
+use crate::regions::GLOBAL;
+use crate::role::RoleEvent;
+use crate::storage::Identity;
+use crate::timers::Timer;
+use crate::view::ViewChanges;
+use crate::wire::command::{Outcome, Refusal};
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::event::VotingStatus;
+use crate::wire::feature::MAX_LACKING;
+
+impl Machine {
+    /// Handles the answer to a request to join, to resume or to resync.
+    pub(crate) fn handle_admission_answer(&mut self, peer: PublicKey, header: &Header, answer: Message) {
+        let output = self.admission.handle_answer(peer, header, answer, &own_membership!(self), &mut context!(self));
+        match output {
+            None => {}
+            Some(AdmissionOutput::StoreGrant { node, snapshot }) => self.store_grant(node, snapshot),
+            Some(AdmissionOutput::Resume) => {
+                self.condition_monitor.catches_up_to = Some(header.index);
+                self.check_caught_up(header.index);
+                self.become_member();
+            }
+            Some(AdmissionOutput::Resync) => self.start_resync(),
+            Some(AdmissionOutput::Install(snapshot)) => {
+                self.install_snapshot(*snapshot);
+                self.become_member();
+            }
+            Some(AdmissionOutput::Left) => self.halt_as_left(),
+            Some(AdmissionOutput::Rejoin) => self.rejoin(),
+            Some(AdmissionOutput::Refused(refusal)) => self.halt(HaltReason::Refused(refusal)),
+            Some(AdmissionOutput::DuplicateId { node }) => self.halt(HaltReason::DuplicateIdentity { node }),
+        }
+    }
+
+    fn store_grant(&mut self, node: NodeId, snapshot: Box<ClusterSnapshot>) {
+        let (cluster, epoch) = (snapshot.cluster_state.cluster(), snapshot.cluster_state.epoch());
+        // This includes seqs that were reserved before the node had an identity on disk.
+        let reserved_seq = self.configs.reserved_seq();
+        let (name, boot) = (self.profile.name.clone(), self.boot);
+        let recovery_key = snapshot.cluster_state.recovery_key();
+        let raft_groups = BTreeSet::new();
+        let first = Identity {
+            cluster,
+            epoch,
+            node,
+            name,
+            raft_groups,
+            boot,
+            reserved_seq,
+            recovery_key,
+            recovery_notice: None,
+            recovered_by: None,
+        };
+        self.identity.get_or_insert(first);
+        let change = |identity: &mut Identity| {
+            identity.node = node;
+            identity.epoch = epoch;
+            identity.raft_groups.clear();
+            identity.boot = boot;
+            identity.reserved_seq = reserved_seq;
+            identity.recovery_key = recovery_key;
+        };
+        self.write_identity(change, Vec::new(), AfterWrite::JoinGranted(snapshot));
+    }
+
+    /// The grant of a join is durable. The node is a member under its new id.
+    pub(crate) fn complete_join(&mut self, snapshot: ClusterSnapshot) {
+        self.copies.forget_region_replicas();
+        // A new generation began during the write. The node is already asking whether that one knows its id.
+        if !own_membership!(self).follows(&snapshot.cluster_state) {
+            return;
+        }
+        self.admission.confirm_membership();
+        // From now on `node()` returns the granted id.
+        self.phase = Phase::Resuming;
+        self.install_snapshot(snapshot);
+        if let Some(log) = &self.event_log {
+            self.configs.handle_new_cluster_state(&cluster_context(log, &self.membership), &mut context!(self));
+        }
+        self.become_member();
+    }
+
+    fn install_snapshot(&mut self, snapshot: ClusterSnapshot) {
+        self.membership.reset();
+        self.replace_cluster_state(snapshot.cluster_state);
+        if let Some(log) = &mut self.event_log {
+            log.add_checkpoint(snapshot.checkpoint);
+        }
+    }
+
+    pub(crate) fn replace_cluster_state(&mut self, cluster_state: ClusterState) {
+        let settings = &self.settings.events;
+        let limit = if cluster_state.is_voter(self.node()) { settings.voter_tail_bytes } else { settings.tail_bytes };
+        match &mut self.event_log {
+            Some(log) => {
+                cluster_state_cache::remove_events(log.cluster_state(), &mut self.out);
+                self.configs.keep_configs_of_rejoined(log.cluster_state(), &cluster_state, &mut context!(self));
+                log.replace(cluster_state, &context!(self));
+            }
+            None => self.event_log = Some(EventLog::new(cluster_state, limit)),
+        }
+        self.update_raft_members();
+        self.store_recovery_key();
+        let Some(log) = &self.event_log else { return };
+        self.views.changed.merge(ViewChanges::everything());
+        cluster_state_cache::save_cluster_state(log.cluster_state(), &mut self.out);
+    }
+
+    /// Writes the cluster's recovery key to the identity, if it was replaced.
+    pub(crate) fn store_recovery_key(&mut self) {
+        let key = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
+        if key.is_some() && self.identity.as_ref().is_some_and(|identity| identity.recovery_key != key) {
+            self.write_identity(|identity| identity.recovery_key = key, Vec::new(), AfterWrite::Nothing);
+        }
+    }
+
+    /// Tells all Raft groups of this node which members are voters and learners, and the rights of all requests. Adopts the times of the cluster.
+    pub(crate) fn update_raft_members(&mut self) {
+        let Some(log) = &self.event_log else { return };
+        // A recovery can go back to a state without times.
+        self.settings.membership.clone_from(&self.own_settings.membership);
+        self.settings.control.replace_after = self.own_settings.control.replace_after;
+        if let Some(timing) = log.cluster_state().timing() {
+            timing.apply_to(&mut self.settings);
+        }
+        if let Some(control) = &mut self.control {
+            control.handle_view(log.cluster_state());
+        }
+        self.groups.set_cluster_state(log.cluster_state());
+        self.with_copies(RegionCopies::update_regions);
+    }
+
+    /// The node is a member, as confirmed by its own Raft log or by another member.
+    pub(crate) fn become_member(&mut self) {
+        if self.halt_if_features_missing() {
+            return;
+        }
+        self.enter_phase(Phase::Member);
+        self.admission.finish_request();
+        if self.identity.as_ref().is_some_and(|identity| identity.recovered_by.is_some()) {
+            self.write_identity(|identity| identity.recovered_by = None, Vec::new(), AfterWrite::Nothing);
+        }
+        let round = self.condition_monitor.start_membership(self.now.time);
+        self.membership.reset();
+        self.update_neighborhood();
+        let Some(log) = &self.event_log else { return };
+        self.configs.start_membership(&cluster_context(log, &self.membership), &mut context!(self));
+        self.views.changed.merge(ViewChanges::everything());
+        for command in self.admission.announce_return(&own_membership!(self), &context!(self)) {
+            self.propose(command, ProposalOrigin::Node);
+        }
+        self.announce_settings();
+        self.check_problems();
+        self.continue_condition_checks(round);
+        // These outputs say whether configs are missing. The first view must not claim to be complete if they are.
+        while let Some(output) = self.configs.poll_output() {
+            self.route_configs_output(output);
+        }
+        self.update_view();
+        self.notify_roles(None, RoleEvent::Member);
+        // The node may have missed the event that made it a learner or voter, because a snapshot or a crash came between.
+        let status = self.event_log.as_ref().and_then(|log| log.cluster_state().raft_members().get(&self.node()).copied());
+        if let Some(status) = status {
+            self.on_own_voting_status(status);
+        }
+        self.update_raft_members();
+        self.answer_granted_joins();
+    }
+
+    pub(crate) fn answer_granted_joins(&mut self) {
+        if let Some(log) = &mut self.event_log {
+            self.admission.answer_granted_joins(log, &mut context!(self));
+        }
+    }
+
+    /// Stops the node if it lacks an enabled feature, for example after a downgrade. Returns whether it stopped.
+    pub(crate) fn halt_if_features_missing(&mut self) -> bool {
+        let Some(log) = &self.event_log else { return false };
+        let features: Vec<_> = log.cluster_state().lacking(&self.settings.features).take(MAX_LACKING).collect();
+        let is_missing = !features.is_empty();
+        if is_missing {
+            self.halt(HaltReason::Refused(Refusal::MissingFeatures { features }));
+        }
+        is_missing
+    }
+
+    /// Passes the node's current neighborhood to the failure detector.
+    pub(crate) fn update_neighborhood(&mut self) {
+        let Some(log) = &self.event_log else { return };
+        let cluster_state = log.cluster_state();
+        let Some((id, neighborhood)) = cluster_state.neighborhood_of(self.node()) else { return };
+        let own = self.node();
+        let behind_nat: BTreeSet<NodeId> = neighborhood.members.iter().copied().filter(|&node| cluster_state.is_behind_nat(node)).collect();
+        let is_swim_peer = |peer: &NodeId| *peer != own && !behind_nat.contains(peer) && !behind_nat.contains(&own);
+        let peers: Vec<NodeId> = neighborhood.members.iter().copied().filter(is_swim_peer).collect();
+        let created = neighborhood.created;
+        self.membership.set_voters(cluster_state.voters().collect());
+        self.membership.set_behind_nat(behind_nat);
+        self.membership.enter_neighborhood(id, created, &peers, &mut context!(self));
+        self.membership.connect_from_behind_nat(cluster_state, &mut context!(self));
+    }
+
+    /// Requests a new snapshot, because events that this node lacks were compacted or its cluster state is damaged.
+    ///
+    /// A voter needs one too, since other voters drop its Raft messages until then. It continues to vote meanwhile: the
+    /// nodes that can help may need its vote.
+    pub(crate) fn start_resync(&mut self) {
+        if self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
+            self.admission.request_snapshot_as_voter(&own_membership!(self), &mut context!(self));
+            return;
+        }
+        self.enter_phase(Phase::Resyncing);
+    }
+
+    /// An event changed this node's voting status. If the node is neither voter nor learner now, the control plane
+    /// handles that itself, because it must remember its vote.
+    pub(crate) fn on_own_voting_status(&mut self, status: VotingStatus) {
+        match status {
+            VotingStatus::Learner | VotingStatus::Voter
+                if self.control.is_none() && !self.copies.has_lost_control_log(&self.host_view()) =>
+            {
+                // After a crash, the disk may still contain the log of an earlier time as a voter.
+                let drop_logs = self.copies.drop_raft_logs(true);
+                self.out.writes.push(drop_logs);
+                let node = self.node();
+                let change = |identity: &mut Identity| {
+                    identity.raft_groups.retain(|group| group.is_created_region());
+                    identity.raft_groups.insert(GroupId::CONTROL);
+                };
+                self.write_identity(change, Vec::new(), AfterWrite::BecomeLearner { node });
+            }
+            VotingStatus::Learner | VotingStatus::Voter | VotingStatus::None => {}
+        }
+    }
+
+    /// The identity on disk says that the node is a learner or voter under this id. Starts the control plane.
+    pub(crate) fn become_learner(&mut self, node: NodeId) {
+        if node != self.node() {
+            return;
+        }
+        if self.control.is_none() {
+            self.control = Some(Box::new(ControlPlane::new_learner(node, self.raft_seed, &mut context!(self))));
+            self.update_raft_members();
+        }
+        self.groups.start_learners(node, self.raft_seed, &mut context!(self));
+        if let Some(log) = &mut self.event_log {
+            log.set_tail_limit(self.settings.events.voter_tail_bytes);
+        }
+    }
+
+    /// Stops the node because its membership ended on request. The event arrives before the outcome of the proposal, so
+    /// waiting requesters get their outcome now.
+    pub(crate) fn halt_as_left(&mut self) {
+        if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
+            for proposal in self.requests.take_proposals(|tag| tag.ends_membership) {
+                self.deliver_outcome(proposal.tag.origin, Outcome::Committed { position });
+            }
+        }
+        self.halt(HaltReason::Left);
+    }
+
+    /// Gives up the id of a voter that has forgotten entries which it acknowledged. It may have forgotten votes too, so it must never act
+    /// under that id again.
+    pub(crate) fn abandon_forgetful_identity(&mut self) {
+        if self.has_voted() {
+            let report = Report::Phase("this voter was started from an old copy of its data; it joins again under a new id".into());
+            self.out.reports.push_back(report);
+            self.rejoin();
+        }
+    }
+
+    /// Whether the node took part in any Raft group under its id.
+    fn has_voted(&self) -> bool {
+        self.control.is_some() || self.identity.as_ref().is_some_and(|identity| !identity.raft_groups.is_empty())
+    }
+
+    /// Requests to join again under the same name and key, for example after the node was removed as failed.
+    pub(crate) fn rejoin(&mut self) {
+        if self.phase == Phase::Joining {
+            return;
+        }
+        self.admission.set_previous(self.node());
+        let control = self.control_copy();
+        self.with_copies(|copies, host| copies.set_all_copies_aside(control, host));
+        // Removes the id together with the Raft log, so that the node never votes again under that id.
+        // After a failed write, a log may exist that the identity does not list.
+        let has_voted = self.has_voted() || self.awaits_group_logs();
+        let has_global = self.identity.as_ref().is_some_and(|identity| identity.raft_groups.contains(&GLOBAL));
+        let is_global_set_aside = has_global && !self.groups.has_stopped_with_log(GLOBAL);
+        self.groups.stop();
+        self.copies.forget_log_failures();
+        self.control = None;
+        self.effects.cancel_raft_starts();
+        if has_voted {
+            let remove_id = |identity: &mut Identity| {
+                identity.node = NodeId::NONE;
+                identity.raft_groups.clear();
+            };
+            // The driver keeps the files of each region that still has data at the last write. Only they have the records of a stopped replica.
+            let mut drop_logs = Vec::new();
+            if is_global_set_aside {
+                drop_logs.push(self.copies.drop_raft_logs(true));
+            }
+            drop_logs.push(self.copies.drop_raft_logs(false));
+            self.write_identity(remove_id, drop_logs, AfterWrite::Nothing);
+        }
+        self.membership.reset();
+        self.enter_phase(Phase::Joining);
+    }
+
+    /// Changes the phase, and sends the request that fits it: to join, to resume or to resync.
+    pub(crate) fn enter_phase(&mut self, phase: Phase) {
+        if self.phase != phase {
+            self.phase = phase;
+            self.out.reports.push_back(Report::Phase(format!("{phase:?}")));
+            self.update_condition();
+        }
+        if phase != Phase::Member {
+            self.admission.start_request(&own_membership!(self), &mut context!(self));
+        }
+    }
+
+    /// Updates the condition of the view.
+    pub(crate) fn update_condition(&mut self) {
+        let settings = &self.settings.control;
+        self.views.changed.condition |= self.condition_monitor.update(self.phase, self.control.as_deref(), settings, self.now.time);
+    }
+
+    /// Ends the staleness after a restart if this node has the events that it lacked, or all that a peer has. The second rule keeps a
+    /// false position from making it stale for ever.
+    pub(crate) fn check_caught_up(&mut self, peer: Index) {
+        let has_events = |last: &mut Index| self.event_log.as_ref().is_some_and(|log| log.position().index >= peer.min(*last));
+        if self.condition_monitor.catches_up_to.take_if(has_events).is_some() {
+            self.update_condition();
+        }
+    }
+
+    /// Tells the cluster if the roles, the vote or the features of this node have changed.
+    fn announce_settings(&mut self) {
+        let reduced = self.copies.profile_during_repair(&self.host_view());
+        let own = OwnMembership { profile: reduced.as_ref().unwrap_or(&self.profile), ..own_membership!(self) };
+        if let Some(command) = self.admission.announce_settings(&own, &context!(self)) {
+            self.propose(command, ProposalOrigin::Node);
+        }
+    }
+
+    /// As the leader, sets the log clock back if it is ahead of the wall clocks of most members.
+    fn correct_log_clock(&mut self) {
+        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return };
+        let Some(state) = control.cluster_state() else { return };
+        let is_ahead = control.log_time(self.now).0.saturating_sub(self.now.wall.0) > TOLERANCE_MS;
+        if is_ahead && state.first_restarting().is_none() && self.clocks.is_confirmed(self.now, state.member_ids().len() == 1) {
+            self.propose(ControlOperation::SetClockBack { to: self.now.wall }, ProposalOrigin::Node);
+        }
+    }
+
+    /// Repeats what must be known to the cluster about this node, and schedules the next check. Does nothing if `round`
+    /// belongs to an earlier membership.
+    pub(crate) fn continue_condition_checks(&mut self, round: u64) {
+        if !self.condition_monitor.is_current(round) {
+            return;
+        }
+        self.admission.handle_check_timer(&own_membership!(self), &mut context!(self));
+        if self.phase == Phase::Member {
+            if let Some(command) = self.copies.due_report(&self.host_view())
+                && !self.has_own_proposal()
+            {
+                self.propose(command, ProposalOrigin::Node);
+            }
+            self.with_copies(RegionCopies::review_copies);
+            let is_pending = self.has_own_proposal();
+            for command in self.admission.repeat_return(is_pending, &own_membership!(self), &context!(self)) {
+                self.propose(command, ProposalOrigin::Node);
+            }
+            self.announce_settings();
+            self.roll_out_features(!is_pending);
+            self.start_missing_groups(is_pending);
+            if !is_pending {
+                self.correct_log_clock();
+            }
+        }
+        self.with_copies(RegionCopies::finish_copy_repair);
+        self.timers.set(self.now.time + self.settings.control.leader_heartbeat_interval, Timer::CheckCondition { round });
+    }
+
+    /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if `from` is `None`.
+    pub(crate) fn on_leader_heartbeat(&mut self, heartbeat: LeaderHeartbeat, from: Option<NodeId>) {
+        let is_voter = |node| self.event_log.as_ref().is_some_and(|log| log.cluster_state().is_voter(node));
+        let source = if from.is_none_or(is_voter) { HeartbeatSource::Voter } else { HeartbeatSource::Other };
+        if source == HeartbeatSource::Other && self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
+            return;
+        }
+        let interval = self.settings.control.leader_heartbeat_interval;
+        if self.condition_monitor.on_heartbeat(heartbeat, source, interval, self.now.time) {
+            self.update_condition();
+        }
+    }
+}

@@ -1,0 +1,308 @@
+//! Backups of the cluster, and the new voter that continues the cluster from one.
+//!
+//! A [`Backup`] contains the data of all Raft groups, as one voter had it. If all voters are lost, a new node begins a new generation with
+//! that data, as a remaining voter does in a recovery (`generations.rs`). Members follow under the same rules.
+//!
+//! ```text
+//! voter                        new machine
+//! Machine::backup              Backup::decode
+//! BackupSource::encode         DecodedBackup::plan, which an operator signs
+//! file                         DecodedBackup::restore: what to write to an empty disk
+//!                              start from this disk
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_records::RegionState;
+use hivemind_records::store::{File, FileId, Files, ReadError};
+use thiserror::Error;
+
+use super::recovery_notice::notice_of_voter;
+use crate::cluster_state::ClusterState;
+use crate::control::{ControlPlane, ReplicatedState};
+use crate::copies::RestoredCopies;
+use crate::groups::{InstalledGroup, ReplicatedData as _, files_of_snapshot, snapshot_data, snapshot_time};
+use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
+use crate::keys::Keys;
+use crate::machine::Machine;
+use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_log};
+use crate::regions::Region;
+use crate::storage::{Identity, Write};
+use crate::time::Timestamp;
+use crate::wire::certificate_authority::{CertificateBytes, NextCa};
+use crate::wire::command::Refusal;
+use crate::wire::member_info::MemberInfo;
+use crate::wire::recovery::{Recovery, SignedRecovery};
+use crate::wire::region::RegionName;
+
+/// The data of all Raft groups, as one voter had it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Backup {
+    /// The encoded data of each group.
+    pub snapshots: BTreeMap<GroupId, Bytes>,
+}
+
+/// Why a node cannot create a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+pub enum BackupError {
+    /// The node is not a voter.
+    #[error("this node has no copy of the cluster's replicated state; create the backup on a voter")]
+    NotAVoter,
+    /// A Raft group has stopped on this voter, or has not received its data yet.
+    #[error("this voter has no current data of the Raft group {0}; create the backup on another voter")]
+    GroupUnavailable(GroupId),
+}
+
+/// Why a backup cannot be restored.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub enum RestoreError {
+    /// The data is damaged, or a program of another version created it.
+    #[error("the data of the Raft group {group} cannot be used: {error}")]
+    Snapshot {
+        /// The group.
+        group: GroupId,
+        /// Describes what is wrong.
+        error: SnapshotError,
+    },
+    /// The new voter does not install a group of the cluster, so its data would be lost.
+    #[error("this program does not know the Raft group {0}, which the backup contains")]
+    UnknownGroup(GroupId),
+    /// The new voter cannot be a member of the cluster.
+    #[error("the cluster in the backup refuses this node: {0}")]
+    Refused(Refusal),
+    /// The signature does not match the recovery key in the backup.
+    #[error("this is not the recovery key that the cluster had at the time of the backup")]
+    WrongKey,
+}
+
+/// The data for a backup. It shares memory with the running node, so that another thread can encode it.
+pub struct BackupSource {
+    groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
+    files: Option<Arc<dyn Files>>,
+}
+
+impl BackupSource {
+    /// Encodes the data, with all records. That takes as much memory as the regions have bytes.
+    ///
+    /// # Panics
+    /// If a file of records is damaged.
+    pub fn encode(mut self) -> Backup {
+        self.groups.values_mut().for_each(|encoder| encoder.include_files());
+        self.encode_snapshots()
+    }
+
+    /// Encodes the data without the records that are in files, and returns these [files](Backup::files). They contain no record that was
+    /// removed. Finding their names reads the files that have one.
+    ///
+    /// # Errors
+    /// [`ReadError`]: a region is damaged on this node. Its repair begins by itself.
+    pub fn try_encode_with_files(mut self) -> Result<(Backup, Vec<Arc<dyn File>>), ReadError> {
+        let mut files = BTreeMap::new();
+        for encoder in self.groups.values_mut() {
+            files.extend(encoder.prepare_backup()?.into_iter().map(|file| (file.id(), file)));
+        }
+        Ok((self.encode_snapshots(), files.into_values().collect()))
+    }
+
+    /// Like [`BackupSource::try_encode_with_files`], with the files as they are on this node.
+    #[deprecated(since = "0.1.2", note = "its files contain removed records; use `try_encode_with_files`")]
+    pub fn encode_with_files(mut self) -> (Backup, Vec<Arc<dyn File>>) {
+        let backup = self.encode_snapshots();
+        let files = backup.files().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect();
+        (backup, files)
+    }
+
+    fn encode_snapshots(&mut self) -> Backup {
+        let encode = |encoder: &mut Box<dyn SnapshotEncoder + Send>| {
+            let mut bytes = Vec::new();
+            let _complete = encoder.encode_next(usize::MAX, &mut bytes);
+            bytes.into()
+        };
+        Backup { snapshots: self.groups.iter_mut().map(|(group, encoder)| (*group, encode(encoder))).collect() }
+    }
+
+    /// Leaves out the groups that a function refuses.
+    pub fn retain(&mut self, is_wanted: impl Fn(GroupId) -> bool) {
+        self.groups.retain(|group, _| is_wanted(*group));
+    }
+}
+
+impl Machine {
+    fn backup_source(&self, groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>) -> BackupSource {
+        BackupSource { groups, files: self.copies.files().cloned() }
+    }
+
+    /// The data of all Raft groups. For a current backup, make a linearizable read of each group first.
+    ///
+    /// # Errors
+    /// [`BackupError`].
+    pub fn backup(&self) -> Result<BackupSource, BackupError> {
+        let control = self.control.as_deref().filter(|control| control.is_voter_or_learner());
+        let control = control.and_then(ControlPlane::encoder).ok_or(BackupError::NotAVoter)?;
+        let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
+        for (group, encoder) in self.groups.encoders() {
+            groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
+        }
+        Ok(self.backup_source(groups))
+    }
+
+    /// A backup of the cluster from a copy of `global` that is set aside, with the time of its last change. `None` if there is no such copy with this [id](crate::machine::CopyInfo::id), or if
+    /// the node had lost the state of the control plane.
+    pub fn backup_of_copy(&self, id: &str) -> Option<(Timestamp, BackupSource)> {
+        let copy = self.copies.cluster_copy(id, &*self.keys)?;
+        Some((copy.changed_at, self.backup_source(copy.groups)))
+    }
+
+    /// The data of one region. It is empty if this node has no copy.
+    pub fn region_backup(&self, region: GroupId) -> BackupSource {
+        let encoders = self.groups.encoders().filter(|(group, _)| *group == region && group.is_created_region());
+        self.backup_source(encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect())
+    }
+}
+
+impl Backup {
+    /// The files of records that the snapshots name. The node that restores the backup must have them.
+    pub fn files(&self) -> BTreeSet<FileId> {
+        self.snapshots.iter().flat_map(|(group, snapshot)| files_of_snapshot(*group, snapshot).unwrap_or_default()).collect()
+    }
+
+    /// Adds the data of a region that another node has encoded with [`Machine::region_backup`].
+    ///
+    /// # Errors
+    /// The data is damaged, or of another version.
+    pub fn add_region(&mut self, group: GroupId, snapshot: Bytes) -> Result<(), SnapshotError> {
+        Region::group(group, "").copy_of_snapshot(&snapshot)?;
+        self.snapshots.insert(group, snapshot);
+        Ok(())
+    }
+
+    /// The records of a region. [Open](hivemind_records::store::FileBacked::open) them with the files of the backup. `None` if the backup
+    /// does not have the region, or a newer version has written it.
+    pub fn region(&self, group: GroupId) -> Option<RegionState> {
+        RegionState::decode(snapshot_data(self.snapshots.get(&group)?).ok()?).ok()
+    }
+
+    /// Decodes the state of the cluster.
+    ///
+    /// # Errors
+    /// [`RestoreError::Snapshot`].
+    pub fn decode(mut self) -> Result<DecodedBackup, RestoreError> {
+        let snapshot = self.snapshots.remove(&GroupId::CONTROL).unwrap_or_default();
+        let state = ReplicatedState::decode(&snapshot).map_err(|error| RestoreError::Snapshot { group: GroupId::CONTROL, error })?;
+        Ok(DecodedBackup { state, snapshots: self.snapshots, going_back: BTreeSet::new() })
+    }
+}
+
+/// A backup from which a new voter can continue the cluster.
+pub struct DecodedBackup {
+    state: ReplicatedState,
+    /// The data of the groups other than the control plane's.
+    snapshots: BTreeMap<GroupId, Bytes>,
+    /// The regions that continue with their copies in the backup, even if their voters run.
+    going_back: BTreeSet<GroupId>,
+}
+
+impl DecodedBackup {
+    /// Whether the backup has the records of a region that an operator created.
+    pub fn has_region(&self, name: &RegionName) -> bool {
+        self.state.cluster_state.region(name).is_some_and(|(group, _)| self.snapshots.contains_key(&group))
+    }
+
+    /// Lets a region continue with its copy in the backup. Its voters set their copies aside. Does nothing unless the backup
+    /// [has the region](Self::has_region).
+    pub fn go_back(&mut self, name: &RegionName) {
+        let group = self.state.cluster_state.region(name).map(|(group, _)| group);
+        self.going_back.extend(group.filter(|group| self.snapshots.contains_key(group)));
+    }
+
+    /// The state of the cluster at the time of the backup.
+    pub fn cluster_state(&self) -> &ClusterState {
+        &self.state.cluster_state
+    }
+
+    /// Replaces the recovery key, because the members know a newer one than the backup.
+    pub fn set_recovery_key(&mut self, key: PublicKey) {
+        self.state.cluster_state = self.state.cluster_state.clone().with_recovery_key(Some(key));
+    }
+
+    /// What an operator signs so that the node with the key `voter` continues the cluster from this backup. `last_generation` is the latest
+    /// generation that any member knows. `number` decides between two restored voters: members follow the one with the higher number. `None`
+    /// if there cannot be another generation.
+    pub fn plan(&self, last_generation: u16, number: u32, voter: PublicKey, addresses: Vec<SocketAddr>) -> Option<Recovery> {
+        let state = &self.state.cluster_state;
+        let position = state.position();
+        let generation = last_generation.max(position.epoch.generation).checked_add(1)?;
+        let epoch = Epoch::of_recovery(generation, number, &voter);
+        let voters = state.voters().filter_map(|voter| state.member(voter));
+        let lost_voters = voters.filter_map(|member| Some((member.key, *member.addresses.first()?))).collect();
+        let times = self.snapshots.iter().filter_map(|(&group, snapshot)| Some((group, snapshot_time(snapshot)?)));
+        let kept_until = times.chain([(GroupId::CONTROL, self.state.log_time)]).collect();
+        Some(Recovery { cluster: state.cluster(), epoch, last: position.index, kept_until, voter, addresses, lost_voters, new_ca: None })
+    }
+
+    /// The writes that turn an empty disk into that of the only voter of a new generation. The voters of regions are not lost with those of the control plane,
+    /// so regions go on. The new node sets their copies in the backup aside, in case these voters are lost too.
+    ///
+    ///  `voter` describes the new node; its ids and
+    /// indices are replaced. `new_ca` is the lost CA and the one that replaces it, whose key the new node has. `groups` are the groups that
+    /// the node installs, and `keys` verifies signatures.
+    ///
+    /// # Errors
+    /// [`RestoreError`].
+    pub fn restore(
+        self,
+        voter: MemberInfo,
+        recovery: SignedRecovery,
+        new_ca: Option<(CertificateBytes, NextCa)>,
+        groups: &[InstalledGroup],
+        now: Timestamp,
+        keys: &dyn Keys,
+    ) -> Result<Vec<Write>, RestoreError> {
+        let installed: BTreeSet<GroupId> = groups.iter().map(InstalledGroup::id).collect();
+        let regions = self.state.cluster_state.regions().clone();
+        // A region may have been deleted during the backup.
+        if let Some(unknown) = self.snapshots.keys().find(|group| !installed.contains(group) && !group.is_created_region()) {
+            return Err(RestoreError::UnknownGroup(*unknown));
+        }
+        let recovery_key = self.state.cluster_state.recovery_key();
+        if recovery.signature.is_some() && !recovery_key.is_some_and(|key| recovery.is_signed_by(&key, keys)) {
+            return Err(RestoreError::WrongKey);
+        }
+        let (cluster, epoch, name) = (recovery.recovery.cluster, recovery.recovery.epoch, voter.name.clone());
+        let steps = epoch.generation.saturating_sub(self.state.cluster_state.epoch().generation).max(1);
+        let copied: Vec<GroupId> = self.snapshots.keys().copied().filter(|group| regions.contains_key(group)).collect();
+        let (node, mut state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(RestoreError::Refused)?;
+        self.going_back.iter().try_for_each(|group| state.go_back_to_copy(*group, node)).map_err(RestoreError::Refused)?;
+        let mut logs = BTreeMap::from([(GroupId::CONTROL, bootstrap_log(state))]);
+        let mut set_aside = RestoredCopies::default();
+        let mut copies = Vec::new();
+        for (&group, snapshot) in &self.snapshots {
+            let Some(region) = regions.get(&group) else { continue };
+            let write = set_aside.add(group, region, snapshot, epoch, keys).map_err(|error| RestoreError::Snapshot { group, error })?;
+            copies.push(write);
+        }
+        for group in groups {
+            let log = group.restored_log(node, self.snapshots.get(&group.id()).map(|snapshot| &**snapshot), steps);
+            logs.insert(group.id(), log.map_err(|error| RestoreError::Snapshot { group: group.id(), error })?);
+        }
+        let boot = BootNonce::default();
+        let joined = Identity {
+            cluster,
+            epoch,
+            node,
+            name,
+            raft_groups: BTreeSet::new(),
+            boot,
+            reserved_seq: Seq(0),
+            recovery_key,
+            recovery_notice: Some(notice_of_voter(epoch, now)),
+            recovered_by: None,
+        };
+        let complete = Identity { raft_groups: logs.keys().copied().collect(), ..joined.clone() };
+        let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));
+        Ok([Write::Identity(joined)].into_iter().chain(log_writes).chain(copies).chain([Write::Identity(complete)]).collect())
+    }
+}

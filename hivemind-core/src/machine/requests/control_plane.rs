@@ -1,0 +1,186 @@
+//! Sends proposals and linearizable reads to the control plane, and delivers the outcomes.
+
+use crate::events::EventLog;
+use crate::frame::Channel;
+use crate::ids::{GroupId, Index, NodeId, ProposalId, PublicKey, RequestId};
+use crate::machine::{Machine, Phase, Reply};
+use crate::message::{ControlMessage, GroupMessage, Message};
+use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, RequestTarget};
+use crate::role::RoleEvent;
+use crate::wire::command::{Command, Outcome, Refusal};
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::event::LeaveReason;
+
+/// Where a proposal comes from. Its outcome goes there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ProposalOrigin {
+    /// The driver of this machine.
+    Driver(RequestId),
+    /// A role of this node.
+    Role { role: usize, request: RequestId },
+    /// Another node that requests to join through this one.
+    Joiner { peer: PublicKey, nonce: u64 },
+    /// The machine itself. It proposes again if necessary.
+    Node,
+}
+
+/// What the machine must know about a proposal when its outcome arrives.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ProposalTag {
+    pub(crate) origin: ProposalOrigin,
+    /// The command ends this node's own membership on request.
+    pub(crate) ends_membership: bool,
+}
+
+pub(crate) type ControlClient = GroupClient<ControlOperation, ProposalTag>;
+
+impl Machine {
+    /// Whether a group has the voters of the control plane, and this node hears no leader of either.
+    pub(crate) fn is_degraded_for(&self, group: GroupId) -> bool {
+        let hears_leader =
+            || self.groups.time_without_leader(group, self.now.time).is_some_and(|time| time < self.settings.control.voter_degraded_after);
+        self.condition_monitor.condition().degraded && !group.is_created_region() && !hears_leader()
+    }
+
+    /// Whether a proposal of the machine itself waits for its outcome.
+    pub(crate) fn has_own_proposal(&self) -> bool {
+        self.requests.tags().any(|tag| tag.origin == ProposalOrigin::Node)
+    }
+
+    /// Sends a command to the leader.
+    pub(crate) fn propose(&mut self, command: ControlOperation, origin: ProposalOrigin) {
+        // A request that no leader can answer is refused at once. Later, nobody could tell whether a voter has it in its log.
+        let is_hopeless = matches!(origin, ProposalOrigin::Driver(_)) && self.condition_monitor.condition().degraded;
+        if self.phase != Phase::Member || is_hopeless {
+            self.deliver_outcome(origin, Outcome::Refused(Refusal::Degraded));
+            return;
+        }
+        let cluster_state = self.event_log.as_ref().map(EventLog::cluster_state);
+        if let Some(Err(refusal)) = cluster_state.map(|state| state.require_feature(command.required_feature())) {
+            self.deliver_outcome(origin, Outcome::Refused(refusal));
+            return;
+        }
+        // From here on, encoding must not fail.
+        if let Err(refusal) = Command::try_from(command.clone()) {
+            self.deliver_outcome(origin, Outcome::Refused(refusal));
+            return;
+        }
+        let own = self.node();
+        let ends_membership =
+            matches!(&command, ControlOperation::Leave { node, reason: LeaveReason::Requested | LeaveReason::Evicted } if *node == own);
+        let announces_restart = matches!(&command, ControlOperation::AnnounceRestart { node, .. } if *node == own);
+        // A transfer of leadership is not in the log, so a second attempt could cause a second transfer.
+        let is_repeatable = !matches!(command, ControlOperation::TransferLeadership { .. });
+        let tag = ProposalTag { origin, ends_membership };
+        if self.requests.propose(command, tag, is_repeatable, &mut context!(self)).is_err() {
+            self.deliver_outcome(origin, Outcome::Refused(Refusal::Busy));
+            return;
+        }
+        if ends_membership {
+            self.admission.on_leave_proposed();
+        }
+        if announces_restart {
+            self.admission.on_restart_proposed();
+        }
+        self.send_requests();
+    }
+
+    /// Sends the requests that are due through this node's own control plane, or to a voter. A voter that does not reach the leader sends them
+    /// to another voter too.
+    pub(crate) fn send_requests(&mut self) {
+        loop {
+            let (own, settings, now) = (self.node(), &self.settings.control, self.now.time);
+            let own_voter = self.control.as_deref().filter(|control| control.is_voter_or_learner());
+            let (log, unreachable) = (self.event_log.as_ref(), self.membership.unreachable());
+            let voters = |is_unanswered| {
+                let voters: Vec<NodeId> = log?.cluster_state().voters().filter(|voter| *voter != own).collect();
+                if own_voter.is_some_and(|control| voters.is_empty() || !(is_unanswered || control.is_cut_off(now, settings))) {
+                    return None;
+                }
+                let reachable: Vec<NodeId> = voters.iter().copied().filter(|voter| !unreachable.contains(voter)).collect();
+                Some(if reachable.is_empty() { voters } else { reachable })
+            };
+            let Some((target, request)) = self.requests.next_request(voters, &mut context!(self)) else { return };
+            match (target, request, &mut self.control) {
+                (RequestTarget::OwnVoter, DueRequest::Propose(proposal), Some(control)) => {
+                    control.propose_operation(proposal, &mut context!(self))
+                }
+                (RequestTarget::OwnVoter, DueRequest::Read(id), Some(control)) => control.read_index(id, &mut context!(self)),
+                (RequestTarget::OwnVoter, _, None) => {}
+                (RequestTarget::Voter(voter), DueRequest::Propose(proposal), _) => {
+                    context!(self).send(voter, Channel::Ordered, Message::control(GroupMessage::Forward(proposal)));
+                }
+                (RequestTarget::Voter(voter), DueRequest::Read(id), _) => {
+                    context!(self).send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));
+                }
+            }
+        }
+    }
+
+    /// Handles the outcome of a proposal of this node. Temporary refusals are retried.
+    pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: Outcome) {
+        let is_degraded = self.condition_monitor.condition().degraded;
+        let status = |attempts: &Attempts| match &outcome {
+            Outcome::Committed { .. } => ProposalStatus::Final,
+            Outcome::OutcomeUnknown => ProposalStatus::Unknown,
+            Outcome::Refused(Refusal::Degraded) if !is_degraded => ProposalStatus::Retry,
+            Outcome::Refused(Refusal::NotAVoter) if !attempts.sent_as_voter => ProposalStatus::Final,
+            // The refusal applies to this attempt only. An earlier one may be in the log.
+            Outcome::Refused(refusal) if attempts.may_be_appended && refusal.is_temporary() => ProposalStatus::Retry,
+            Outcome::Refused(_) => ProposalStatus::Final,
+        };
+        let Some(pending) = self.requests.on_outcome(id, status, &mut context!(self)) else { return };
+        let ends_membership = pending.tag.ends_membership;
+        let has_left = ends_membership && matches!(outcome, Outcome::Committed { .. });
+        if ends_membership && matches!(outcome, Outcome::Refused(_)) {
+            self.admission.on_leave_refused();
+        }
+        self.deliver_outcome(pending.tag.origin, outcome);
+        if has_left {
+            self.halt_as_left();
+        }
+    }
+
+    /// Passes the outcome of a proposal to its origin.
+    pub(crate) fn deliver_outcome(&mut self, origin: ProposalOrigin, outcome: Outcome) {
+        match origin {
+            ProposalOrigin::Driver(request) => self.effects.reply(request, Reply::Proposed(outcome)),
+            ProposalOrigin::Role { role, request } => self.notify_roles(Some(role), RoleEvent::Outcome { request, outcome: &outcome }),
+            ProposalOrigin::Joiner { peer, nonce } => {
+                self.admission.on_join_outcome(peer, nonce, outcome, self.event_log.as_mut(), &mut context!(self));
+            }
+            ProposalOrigin::Node => {
+                if let Outcome::Refused(refusal) = outcome {
+                    self.admission.on_announcement_refused(refusal, self.now.time);
+                }
+            }
+        }
+    }
+
+    /// Handles the index that the view must reach before a read is answered. `None` if the control plane
+    /// cannot tell now.
+    pub(crate) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>) {
+        let must_give_up = self.condition_monitor.condition().degraded;
+        if let Some(request) = self.requests.on_read_index(id, index, must_give_up, &mut context!(self)) {
+            self.effects.reply(request, Reply::NotReadable);
+        }
+    }
+
+    /// Gives up requests whose deadline has passed, and repeats others that are due.
+    pub(crate) fn expire_requests(&mut self) {
+        let (proposals, reads) = self.requests.take_expired(self.now.time);
+        for pending in proposals {
+            let may_be_appended = pending.may_be_appended();
+            if pending.tag.ends_membership && !may_be_appended {
+                self.admission.on_leave_refused();
+            }
+            let outcome = if may_be_appended { Outcome::OutcomeUnknown } else { Outcome::Refused(Refusal::Degraded) };
+            self.deliver_outcome(pending.tag.origin, outcome);
+        }
+        for request in reads {
+            self.effects.reply(request, Reply::NotReadable);
+        }
+        self.admission.expire_grants(self.now.time);
+        self.send_requests();
+    }
+}

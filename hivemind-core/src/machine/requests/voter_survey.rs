@@ -1,0 +1,274 @@
+//! Asks the voters of all Raft groups whether they could take part in a decision now.
+//!
+//! The cluster state only says which members should vote. A survey sends reads to each of them. A voter that answers a linearizable read
+//! has a copy, hears a leader, and has applied everything that was committed before. All versions answer such reads.
+//!
+//! A read does not show damage in other records. So with the feature `records-3`, each host of a region also reports on its copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use imbl::OrdSet;
+
+use crate::cluster_state::ClusterState;
+use crate::context::Context;
+use crate::control::{ControlPlane, VoterProblem};
+use crate::frame::Channel;
+use crate::groups::{CopyState, GroupHealth, Groups};
+use crate::ids::{GroupId, NodeId, ProposalId};
+use crate::machine::Phase;
+use crate::message::{ControlMessage, GroupMessage, Message};
+use crate::own_membership::is_down;
+use crate::raft::PeerMessage;
+use crate::raft::configuration::Configuration;
+use crate::regions::{DEFAULT_TABLE, GLOBAL, RegionQuery, StreamName};
+use crate::wire::{codec, feature};
+
+/// The reads of surveys have counters from this value on. The middle bits number the survey, and the lowest bits number the read.
+const FIRST_COUNTER: u64 = 1 << 62;
+const READ_BITS: u32 = 16;
+/// The maximum number of surveys. A further one ends the oldest.
+const MAX_SURVEYS: usize = 64;
+/// No report is longer. Other peer messages can be large, and only the worker of their replica decodes them.
+const MAX_REPORT_BYTES: usize = 128;
+
+/// Identifies a survey of the voters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SurveyId(u64);
+
+/// What the voters have answered so far.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SurveyResult {
+    /// The control plane and all regions.
+    pub groups: BTreeMap<GroupId, GroupHealth>,
+    /// Whether every voter has answered or is known to be down.
+    pub is_complete: bool,
+}
+
+#[derive(Debug, Default)]
+struct Survey {
+    /// The groups with their voters at the start, and the answers.
+    groups: BTreeMap<GroupId, GroupHealth>,
+    /// The voters whose last answer is still missing.
+    pending: BTreeSet<(GroupId, NodeId)>,
+    /// The voters and learners whose report is still missing.
+    pending_reports: BTreeSet<(GroupId, NodeId)>,
+    /// The number of reads that were sent.
+    reads: u16,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Surveys {
+    last: u64,
+    running: BTreeMap<SurveyId, Survey>,
+}
+
+impl Survey {
+    /// The id of the next read. It is odd if the read is linearizable.
+    fn next_counter(&mut self, id: SurveyId, is_linearizable: bool) -> u64 {
+        self.reads = self.reads.wrapping_add(2);
+        FIRST_COUNTER + (id.0 << READ_BITS) + u64::from(self.reads) + u64::from(is_linearizable)
+    }
+
+    /// Call this before the reads are sent, so that the report of a damaged copy arrives before their answers.
+    fn ask_for_reports(&mut self, id: SurveyId, state: Option<&ClusterState>, ctx: &mut Context<'_>) {
+        let Some(state) = state else { return };
+        if !state.has_feature(feature::RECORDS_3) {
+            return;
+        }
+        self.pending_reports = self.pending.iter().copied().filter(|(group, _)| *group != GroupId::CONTROL).collect();
+        if self.groups.contains_key(&GLOBAL) {
+            // A new voter fetches this region while it is still a learner.
+            self.pending_reports.extend(state.raft_members().keys().map(|node| (GLOBAL, *node)));
+        }
+        for &(group, node) in &self.pending_reports {
+            PeerMessage::ReportWanted { survey: id.0 }.send(group, node, ctx);
+        }
+    }
+}
+
+impl Surveys {
+    /// Begins to ask the voters of all groups.
+    pub(crate) fn start(&mut self, view: &SurveyView<'_>, ctx: &mut Context<'_>) -> SurveyId {
+        self.last += 1;
+        let id = SurveyId(self.last);
+        let mut survey = Survey { groups: view.groups_without_answers(), ..Survey::default() };
+        if view.phase == Phase::Member {
+            survey.pending =
+                survey.groups.iter().flat_map(|(&group, health)| health.hosts().into_iter().map(move |node| (group, node))).collect();
+            survey.ask_for_reports(id, view.state, ctx);
+        }
+        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+        let query: Bytes = codec::encode(&RegionQuery::Exact { stream, revisions: Vec::new() }).into();
+        for (group, voter) in survey.pending.clone().into_iter().filter(|(group, _)| *group != GroupId::CONTROL) {
+            // Without a leader, only the first read shows whether the voter has a copy.
+            for is_linearizable in [false, true] {
+                let id = ProposalId { node: ctx.node, boot: ctx.boot, counter: survey.next_counter(id, is_linearizable) };
+                let message = GroupMessage::Query { id, query: query.clone().into(), is_linearizable };
+                ctx.send(voter, Channel::Ordered, Message::Group { group, message });
+            }
+        }
+        self.running.insert(id, survey);
+        if self.running.len() > MAX_SURVEYS {
+            self.running.pop_first();
+        }
+        self.ask_control_plane_voters(id, view, ctx);
+        id
+    }
+
+    /// Continues a survey. `None` if too many others have begun since.
+    pub(crate) fn poll(&mut self, id: SurveyId, view: &SurveyView<'_>, ctx: &mut Context<'_>) -> Option<SurveyResult> {
+        self.ask_control_plane_voters(id, view, ctx);
+        let survey = self.running.get(&id)?;
+        let is_down = |node: NodeId| view.state.is_some_and(|state| is_down(node, state, view.unreachable));
+        let has_answered = |node: &NodeId| survey.groups.values().any(|health| health.copies.contains_key(node));
+        let mut groups = view.groups_without_answers();
+        for (group, health) in &mut groups {
+            let Some(asked) = survey.groups.get(group) else { continue };
+            health.voter_sets.extend(asked.voter_sets.iter().cloned());
+            health.copies.clone_from(&asked.copies);
+            if *group == GroupId::CONTROL {
+                view.add_knowledge_of_control_plane(health, ctx);
+                // A host that has lost this log ignores the read.
+                for node in health.hosts().into_iter().filter(has_answered) {
+                    health.copies.entry(node).or_insert(CopyState::Behind);
+                }
+            }
+            health.has_leader = health.copies.values().any(|copy| *copy == CopyState::Current);
+            health.reports.clone_from(&asked.reports);
+            for (node, copy) in &mut health.copies {
+                if asked.reports.get(node).is_some_and(|report| report.is_impaired()) {
+                    *copy = CopyState::Behind;
+                }
+            }
+            health.copies.retain(|node, copy| *copy == CopyState::Missing || !is_down(*node));
+        }
+        let is_awaited = |(group, node): &(GroupId, NodeId)| !is_down(*node) && (*group, *node) != (GroupId::CONTROL, ctx.node);
+        Some(SurveyResult { groups, is_complete: !survey.pending.union(&survey.pending_reports).any(is_awaited) })
+    }
+
+    /// Answers the question for a report, or records a report. Returns whether the message is one of these.
+    pub(crate) fn handle_report_message(&mut self, from: NodeId, message: &Message, groups: &Groups, ctx: &mut Context<'_>) -> bool {
+        let Message::Group { group, message } = message else { return false };
+        let bytes = PeerMessage::bytes_in(message).filter(|bytes| bytes.len() <= MAX_REPORT_BYTES);
+        match bytes.and_then(|bytes| PeerMessage::decode(bytes)) {
+            Some(PeerMessage::ReportWanted { survey }) => {
+                let report = groups.copy_report(*group);
+                PeerMessage::Report { survey, report }.send(*group, from, ctx);
+            }
+            Some(PeerMessage::Report { survey, report }) => {
+                if let Some(survey) = self.running.get_mut(&SurveyId(survey))
+                    && survey.pending_reports.remove(&(*group, from))
+                    && let Some(health) = survey.groups.get_mut(group)
+                {
+                    health.reports.insert(from, report);
+                }
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Sends a read to each voter of the control plane that has not answered. The leader answers through the voter that has forwarded the last read
+    /// of this node, so that each round may only confirm one.
+    fn ask_control_plane_voters(&mut self, id: SurveyId, view: &SurveyView<'_>, ctx: &mut Context<'_>) {
+        let own = ctx.node;
+        let Some(survey) = self.running.get_mut(&id).filter(|_| view.phase == Phase::Member) else { return };
+        for (_, voter) in survey.pending.clone().into_iter().filter(|(group, voter)| *group == GroupId::CONTROL && *voter != own) {
+            let id = ProposalId { node: own, boot: ctx.boot, counter: survey.next_counter(id, true) };
+            ctx.send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));
+        }
+    }
+
+    /// Records a message if it answers a read of a survey. Returns whether it does.
+    pub(crate) fn handle_answer(&mut self, from: NodeId, message: &Message, ctx: &Context<'_>) -> bool {
+        let (id, group, is_positive) = match message {
+            Message::Control(ControlMessage::ReadIndexResponse { id, index, .. }) => (id, GroupId::CONTROL, index.is_some()),
+            Message::Group { group, message: GroupMessage::Answer { id, answer } } => (id, *group, answer.is_some()),
+            _ => return false,
+        };
+        let Some(number) = id.counter.checked_sub(FIRST_COUNTER).filter(|_| id.node == ctx.node) else { return false };
+        let Some(survey) = self.running.get_mut(&SurveyId(number >> READ_BITS)).filter(|_| id.boot == ctx.boot) else {
+            return true;
+        };
+        let Some(health) = survey.groups.get_mut(&group).filter(|health| health.hosts().contains(&from)) else { return true };
+        let is_linearizable = number % 2 == 1;
+        let copy = match (is_linearizable, is_positive) {
+            (true, true) => CopyState::Current,
+            (false, false) => CopyState::Missing,
+            (true, false) | (false, true) => CopyState::Behind,
+        };
+        let known = health.copies.entry(from).or_insert(copy);
+        if *known == CopyState::Behind {
+            *known = copy;
+        }
+        if is_linearizable || !is_positive {
+            survey.pending.remove(&(group, from));
+        }
+        true
+    }
+}
+
+/// What this node knows about the voters without asking them.
+pub(crate) struct SurveyView<'a> {
+    pub(crate) phase: Phase,
+    pub(crate) state: Option<&'a ClusterState>,
+    pub(crate) control: Option<&'a ControlPlane>,
+    pub(crate) groups: &'a Groups,
+    /// The neighbors that this node cannot reach.
+    pub(crate) unreachable: &'a OrdSet<NodeId>,
+}
+
+impl SurveyView<'_> {
+    /// Adds what only a voter of the control plane knows: its own state, and what the leader says about the followers.
+    fn add_knowledge_of_control_plane(&self, health: &mut GroupHealth, ctx: &Context<'_>) {
+        let own = ctx.node;
+        let settings = &ctx.settings.control;
+        let now = ctx.now.time;
+        let Some(control) = self.control.filter(|control| control.is_voter_or_learner()) else {
+            health.copies.extend(health.hosts().contains(&own).then_some((own, CopyState::Missing)));
+            return;
+        };
+        let is_current = if control.is_leader() {
+            // Followers do not forward the reads of their leader. Their refusals show that they run.
+            let is_following = |node: &NodeId| *node == own || (health.copies.contains_key(node) && control.has_caught_up(*node));
+            let following: BTreeSet<NodeId> = health.hosts().into_iter().filter(is_following).collect();
+            let has_quorum = control.configuration().is_some_and(|configuration| configuration.has_quorum(&following));
+            health.copies.extend(following.into_iter().filter(|_| has_quorum).map(|node| (node, CopyState::Current)));
+            has_quorum
+        } else {
+            !control.is_cut_off(now, settings) && health.copies.values().any(|copy| *copy == CopyState::Current)
+        };
+        health.copies.insert(own, if is_current { CopyState::Current } else { CopyState::Behind });
+        for problem in control.problems(now, settings) {
+            let node = match problem {
+                VoterProblem::NotFollowing { node } => node,
+                VoterProblem::DiskHangs => own,
+            };
+            health.copies.entry(node).and_modify(|copy| *copy = CopyState::Behind);
+        }
+    }
+
+    /// All groups with their voters, as this node knows them now.
+    fn groups_without_answers(&self) -> BTreeMap<GroupId, GroupHealth> {
+        let Some(state) = self.state else { return BTreeMap::new() };
+        let control = self.control.filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
+        let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
+        if self.groups.statuses().any(|status| status.group == GLOBAL) {
+            groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.configuration(GLOBAL)));
+        }
+        for (&group, region) in state.regions() {
+            let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);
+            groups.insert(group, GroupHealth { leaving: region.leaving.clone(), is_settled: region.is_settled(), ..health });
+        }
+        groups
+    }
+}
+
+/// A group that should have the voters of the cluster. Only a node with a copy knows its `configuration`.
+fn with_voters_of_cluster(state: &ClusterState, configuration: Option<Configuration>) -> GroupHealth {
+    let is_exact = configuration.is_some();
+    let sets = configuration.into_iter().flat_map(|configuration| [configuration.incoming, configuration.outgoing]);
+    GroupHealth::new(sets.chain([state.voters().collect()]), is_exact)
+}

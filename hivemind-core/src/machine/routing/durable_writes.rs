@@ -1,0 +1,58 @@
+//! Changes the identity on disk, and continues when writes are durable.
+//!
+//! The process may crash between any two writes. Each list of writes is therefore in an order from which the node can
+//! recover.
+
+use crate::ids::WriteId;
+use crate::machine::effect_queue::AfterWrite;
+use crate::machine::{Machine, Phase, Reply, cluster_context};
+use crate::storage::{Identity, Write};
+
+impl Machine {
+    pub(crate) fn on_stored(&mut self, write_id: WriteId) {
+        self.copies.on_stored(write_id);
+        let has_id = |node| self.identity.as_ref().is_some_and(|identity| identity.node == node);
+        match self.effects.finish_write(write_id) {
+            None | Some(AfterWrite::Nothing) => {}
+            Some(AfterWrite::Start) => self.on_start_stored(),
+            Some(AfterWrite::Control { number, node }) => {
+                if let Some(control) = self.control.as_mut().filter(|_| has_id(node)) {
+                    control.handle_persisted(number, &mut context!(self));
+                }
+            }
+            Some(AfterWrite::Group { group, number, node }) => {
+                if has_id(node) {
+                    self.copies.on_log_written(group);
+                    self.groups.handle_persisted(group, number);
+                }
+            }
+            Some(AfterWrite::OwnConfig(seq)) => {
+                let is_latest = self.configs.handle_persisted(seq);
+                // If the node is not a member now, the config is offered when it becomes one.
+                if let Some(log) = self.event_log.as_ref().filter(|_| is_latest && self.phase == Phase::Member) {
+                    self.configs.activate_own_config(&cluster_context(log, &self.membership), &mut context!(self));
+                }
+                for request in self.publish_requests.take_stored(seq) {
+                    self.effects.reply(request, Reply::Published { seq });
+                }
+            }
+            Some(AfterWrite::JoinGranted(snapshot)) => self.complete_join(*snapshot),
+            Some(AfterWrite::BecomeLearner { node }) => self.become_learner(node),
+            Some(AfterWrite::GenerationBegun { log, request }) => self.complete_recovery(&log, request),
+            Some(AfterWrite::GroupsContinueAlone) => self.start_groups(),
+            Some(AfterWrite::RegionLogReplaced(replacement)) => self.with_copies(|copies, host| copies.on_log_replaced(replacement, host)),
+        }
+    }
+
+    /// Changes the identity and writes it, followed by `more`.
+    pub(crate) fn write_identity(&mut self, change: impl FnOnce(&mut Identity), more: Vec<Write>, then: AfterWrite) {
+        let Some(identity) = &mut self.identity else {
+            debug_assert!(false, "the node has no identity yet");
+            return;
+        };
+        change(identity);
+        let mut writes = vec![Write::Identity(identity.clone())];
+        writes.extend(more);
+        self.effects.store(writes, then, &mut self.out);
+    }
+}

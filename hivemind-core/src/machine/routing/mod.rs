@@ -1,0 +1,10 @@
+//! Passes messages, events, outputs and finished writes to the subsystems that need them.
+
+mod applied_events;
+mod copies;
+mod durable_writes;
+mod event_source;
+mod messages;
+pub(super) mod outputs;
+mod roles;
+mod runs;

@@ -1,0 +1,118 @@
+//! Passes messages, timers and requests about runs to their components, with the data of the region and of the cluster that these need.
+
+use crate::context::DropReason;
+use crate::groups::AccessRules;
+use crate::groups::Call;
+use crate::ids::{NodeId, RequestId};
+use crate::machine::{Effect, Machine, Phase, Reply};
+use crate::message::RunsMessage;
+use crate::regions::{GLOBAL, RegionCommand};
+use crate::runs::{OutputRequest, VoterView, answer_question, send_response};
+use crate::wire::access::PresentedSecret;
+use crate::wire::codec;
+use crate::wire::region::RegionName;
+use crate::wire::run_order::{QuestionError, RunQuestion, RunResponse};
+
+/// Identifies the proposals of the dispatcher among those of the driver.
+pub(crate) const DISPATCHER_REQUEST: RequestId = RequestId(u64::MAX);
+
+/// The [`VoterView`] of a [`Machine`], if it is a voter with a current copy of the region.
+macro_rules! voter_view {
+    ($machine:expr) => {{
+        let is_current = $machine.control.is_some() && $machine.phase == Phase::Member && !$machine.condition_monitor.condition().stale;
+        let cluster_state = $machine.event_log.as_ref().filter(|_| is_current).map(|log| log.cluster_state());
+        cluster_state.filter(|state| state.is_full()).and_then(|cluster_state| {
+            let (runs, leader) = $machine.groups.runs(GLOBAL).zip($machine.groups.leader(GLOBAL))?;
+            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), leader })
+        })
+    }};
+}
+
+impl Machine {
+    /// Lets the dispatcher notice changes of the runs and of the members.
+    pub(crate) fn observe_runs(&mut self) {
+        match voter_view!(self) {
+            Some(view) => self.runs.dispatcher.observe(view, &mut context!(self)),
+            None => self.runs.dispatcher.pause(),
+        }
+    }
+
+    pub(crate) fn dispatch_runs(&mut self) {
+        let Some(view) = voter_view!(self) else { return self.runs.dispatcher.pause() };
+        if let Some(command) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
+            let call = Call { request: DISPATCHER_REQUEST, is_patient: false };
+            self.groups.propose(call, GLOBAL, codec::encode(&RegionCommand::Runs(command)).into(), &context!(self));
+        }
+    }
+
+    /// Asks this node if it can answer, otherwise another voter.
+    pub(crate) fn ask_about_runs(&mut self, request: RequestId, question: RunQuestion, credential: Option<PresentedSecret>) {
+        let own = self.node();
+        let state = self.event_log.as_ref().filter(|_| self.phase == Phase::Member).map(|log| log.cluster_state());
+        let is_usable = |voter: &NodeId| *voter != own && state.is_some_and(|state| !state.restarting().contains_key(voter));
+        let others: Vec<NodeId> = state.iter().flat_map(|state| state.voters()).filter(is_usable).collect();
+        match voter_view!(self).map(|_| own).or_else(|| self.rng.sample(&others, 1).pop()) {
+            Some(voter) => self.runs.questions.ask(request, voter, question, credential, &mut context!(self)),
+            None => self.effects.reply(request, Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer))),
+        }
+    }
+
+    fn finish_question(&mut self, number: u64, response: RunResponse) {
+        for request in self.runs.questions.finish(number) {
+            self.effects.reply(request, Reply::Runs(response.clone()));
+        }
+    }
+
+    pub(crate) fn expire_question(&mut self, number: u64) {
+        for request in self.runs.questions.expire(number, &mut context!(self)) {
+            self.effects.reply(request, Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer)));
+        }
+    }
+
+    /// # Errors
+    /// The reason why the message was dropped.
+    pub(crate) fn handle_runs_message(&mut self, from: NodeId, message: RunsMessage) -> Result<(), DropReason> {
+        let Some(cluster_state) = self.event_log.as_ref().map(|log| log.cluster_state()) else { return Ok(()) };
+        let own = self.node();
+        let is_from_voter = from == own || cluster_state.raft_members().contains_key(&from);
+        match message {
+            RunsMessage::Steps { voter, id, run, steps } => {
+                let order = self.runs.relay.handle_steps((from, voter), (id, run), steps, cluster_state, &mut context!(self));
+                if let Some(order) = order.map_err(DropReason::Invalid)? {
+                    self.effects.push(Effect::Order(order));
+                }
+            }
+            RunsMessage::Reports { voter, reports } if voter == own => {
+                if let Some(view) = voter_view!(self) {
+                    self.runs.dispatcher.handle_reports(from, reports, view, &mut context!(self));
+                }
+            }
+            RunsMessage::Reports { voter, reports } if cluster_state.is_voter(voter) => {
+                self.runs.relay.collect((from, voter), reports, &mut context!(self));
+            }
+            RunsMessage::Question { number, question, credential } => {
+                let mut rules = AccessRules::of(cluster_state).for_region(RegionName::GLOBAL);
+                rules.set_time(self.now.wall);
+                if let Some((view, access)) = voter_view!(self).zip(rules.access(from, credential.as_ref())) {
+                    let enrolled = || self.control.iter().filter_map(|control| control.enrolled_keys()).flatten().collect();
+                    answer_question((from, number), question, &access, (view, enrolled), &mut context!(self));
+                }
+            }
+            RunsMessage::ReadOutput { asker, number, nonce, offset } if is_from_voter => {
+                self.effects.push(Effect::ReadOutput(OutputRequest { nonce, offset, voter: from, asker, number }));
+            }
+            RunsMessage::Response { asker, number, response } => {
+                let is_output = matches!(response, RunResponse::Output(_) | RunResponse::Failed(QuestionError::NoOutput));
+                let is_for_voter = is_output && self.control.is_some();
+                if asker == own && (is_from_voter || is_for_voter) {
+                    self.finish_question(number, response);
+                } else if is_for_voter {
+                    send_response(asker, (asker, number), response, &mut context!(self));
+                }
+            }
+            // This node may not know a new voter yet.
+            RunsMessage::Reports { .. } | RunsMessage::ReadOutput { .. } => {}
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,87 @@
+//! Collects what has changed, and builds the next view from it.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use imbl::OrdMap;
+
+use crate::configs::{ClusterContext, Configs};
+use crate::ids::NodeId;
+#[cfg(feature = "injected-bugs")]
+use crate::injected_bug::InjectedBug;
+use crate::settings::Settings;
+use crate::view::{Condition, View, ViewChanges};
+
+#[derive(Default)]
+pub(super) struct ViewBuilder {
+    /// What has changed since the current view.
+    pub(super) changed: ViewChanges,
+    /// What programs have registered for other hosts.
+    registered: OrdMap<NodeId, Bytes>,
+    current: Option<Arc<View>>,
+}
+
+impl ViewBuilder {
+    /// `None` before the node has a cluster state.
+    pub(super) fn current(&self) -> Option<&Arc<View>> {
+        self.current.as_ref()
+    }
+
+    /// Replaces what is registered for these hosts.
+    pub(super) fn set_registered(&mut self, hosts: Vec<(NodeId, Option<Bytes>)>) {
+        for (node, registered) in hosts {
+            match registered {
+                Some(registered) => self.registered.insert(node, registered),
+                None => self.registered.remove(&node),
+            };
+            self.changed.configs.insert(node);
+        }
+    }
+
+    /// Replaces the current view. Returns the new one, and what has changed.
+    pub(super) fn build(
+        &mut self,
+        node: NodeId,
+        cluster: &ClusterContext<'_>,
+        configs: &Configs,
+        condition: Condition,
+        settings: &Settings,
+    ) -> (Arc<View>, ViewChanges) {
+        let mut changed = std::mem::take(&mut self.changed);
+        let mut view = View {
+            node,
+            cluster_state: cluster.state.clone(),
+            configs: configs.by_member().clone(),
+            registered: self.registered.clone(),
+            unreachable: cluster.unreachable.clone(),
+            condition,
+        };
+        // Clients must not get the addresses of a failed voter, although it stays a member.
+        for failed in cluster.state.failed() {
+            view.configs.remove(&failed);
+        }
+        corrupt_view(settings, &mut view, &mut changed);
+        let view = Arc::new(view);
+        self.current = Some(Arc::clone(&view));
+        (view, changed)
+    }
+}
+
+/// Applies the injected bugs that affect the view.
+#[cfg(feature = "injected-bugs")]
+fn corrupt_view(settings: &Settings, view: &mut View, changed: &mut ViewChanges) {
+    if settings.has_bug(InjectedBug::ViewMissesRestarts) {
+        view.cluster_state.forget_restarts();
+    }
+    if settings.has_bug(InjectedBug::UnreachableHostRemoved) {
+        let removed: Vec<_> = view.unreachable.iter().copied().filter(|node| view.configs.contains_key(node)).collect();
+        for node in removed {
+            view.configs.remove(&node);
+            changed.configs.insert(node);
+        }
+    }
+}
+
+#[cfg(not(feature = "injected-bugs"))]
+#[inline(always)]
+const fn corrupt_view(_: &Settings, _: &mut View, _: &mut ViewChanges) {}

@@ -1,0 +1,77 @@
+//! What a node knows about itself and its own membership.
+
+use std::net::SocketAddr;
+
+use imbl::OrdSet;
+
+use crate::cluster_state::ClusterState;
+use crate::context::Context;
+use crate::ids::{Epoch, NodeId, NodeName, Position, PublicKey};
+use crate::wire::member_info::RoleSpec;
+
+/// The phase of a node's membership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    /// The node writes its new start to disk. It sends nothing before that.
+    Starting,
+    /// The node requests to join.
+    Joining,
+    /// The node restarted, and asks whether it is still a member.
+    Resuming,
+    /// The node is a member.
+    Member,
+    /// The node is a member and requests a new snapshot of the cluster.
+    Resyncing,
+    /// The node has stopped for good.
+    Stopped,
+}
+
+/// What a node tells others about itself. It does not change while the process runs.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeProfile {
+    pub(crate) name: NodeName,
+    /// The addresses at which the node listens for peers, best first.
+    pub(crate) addresses: Vec<SocketAddr>,
+    pub(crate) roles: Vec<RoleSpec>,
+    pub(crate) voter_eligible: bool,
+}
+
+/// What a node knows about its own membership at the moment.
+#[derive(Clone, Copy)]
+pub(crate) struct OwnMembership<'a> {
+    pub(crate) profile: &'a NodeProfile,
+    pub(crate) phase: Phase,
+    /// The control plane does not seem to work.
+    pub(crate) is_degraded: bool,
+    /// `None` while the node knows no members: it has not joined yet, or its cache was lost.
+    pub(crate) cluster_state: Option<&'a ClusterState>,
+    /// The epoch that the node follows. After a recovery, it changes before the cluster state does. `None` before the first join is granted.
+    pub(crate) epoch: Option<Epoch>,
+    /// The last known position. If the cache was lost, only its epoch is known. `None` before the first join is granted.
+    pub(crate) position: Option<Position>,
+}
+
+impl OwnMembership<'_> {
+    /// Whether this member lost contact with the leader some time ago.
+    pub(crate) fn has_lost_leader(&self) -> bool {
+        self.phase == Phase::Member && self.is_degraded
+    }
+
+    /// Whether a cluster state belongs to the generation that this node follows.
+    pub(crate) fn follows(&self, state: &ClusterState) -> bool {
+        self.epoch.is_none_or(|epoch| epoch.history() == state.epoch().history())
+    }
+
+    /// Whether another node with this key is a voter, as far as this node knows. Its id may have changed since. The voters of a former
+    /// generation do not count.
+    pub(crate) fn is_known_voter(&self, key: &PublicKey, ctx: &Context<'_>) -> bool {
+        let state = self.cluster_state.filter(|state| self.follows(state));
+        let is_voter = state.is_some_and(|state| state.member_by_key(key).is_some_and(|member| state.is_voter(member.node)));
+        is_voter && *key != ctx.keys.public()
+    }
+}
+
+/// Whether another node has left or failed, restarts, or does not answer this node.
+pub(crate) fn is_down(node: NodeId, state: &ClusterState, unreachable: &OrdSet<NodeId>) -> bool {
+    !state.is_member(node) || state.restarting().contains_key(&node) || unreachable.contains(&node)
+}
