@@ -9,7 +9,7 @@ use hivemind_core::regions::Revision;
 
 use super::api_error::ApiError;
 use super::entity_tags::{ABSENT, Tags, revision_of};
-use super::operation::{Method, Route};
+use super::operation::{BoundRoute, Method};
 use super::parameter::{IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH};
 use super::request_context::RequestContext;
 
@@ -19,11 +19,11 @@ const UNUSED: Revision = Revision(Revision::ANY.0 - 1);
 const MAX_ATTEMPTS: usize = 16;
 
 /// Calls the handler of a request, if its conditions hold.
-pub(super) async fn call(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
+pub(super) async fn call(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
     let wanted = Tags::of(&request.headers, header::IF_MATCH)?;
-    let operation = &route.operation;
+    let operation = route.operation;
     if operation.method == Method::Get {
-        let response = (route.handler)(request).await?;
+        let response = route.handler.call(request).await?;
         return match wanted {
             Some(Tags::List(wanted)) if revision_of(&response).is_none_or(|found| !wanted.contains(&found)) => {
                 let error = ApiError::new(ApiErrorKind::Changed, "this does not have the revision in `If-Match`");
@@ -39,13 +39,13 @@ pub(super) async fn call(route: &Route, request: &mut RequestContext) -> Result<
         if operation.parameters.contains(&IF_NONE_MATCH) {
             request.expected = (Tags::of(&request.headers, header::IF_NONE_MATCH)? == Some(Tags::Any)).then_some(ABSENT);
         }
-        return (route.handler)(request).await;
+        return route.handler.call(request).await;
     }
     let condition = Condition { wanted, unwanted: Tags::of(&request.headers, header::IF_NONE_MATCH)? };
     let mut tried = Vec::new();
     request.expected = condition.first_attempt();
     loop {
-        let error = match (route.handler)(request).await {
+        let error = match route.handler.call(request).await {
             Err(error) if error.kind == ApiErrorKind::Changed && request.expected.is_some() => error,
             result => return result,
         };

@@ -70,7 +70,7 @@ fn method_name(method: Method) -> &'static str {
 fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
     let key = operation.writes_records().then_some(&crate::parameter::IDEMPOTENCY_KEY);
     let parameters: Value =
-        operation.parameters.iter().chain(key).chain(operation.path_parameters).map(|parameter| parameter.to_json()).collect();
+        operation.query_and_headers().chain(key).chain(operation.path_parameters).map(|parameter| parameter.to_json()).collect();
     let mut description = json!({
         "operationId": operation.id,
         "summary": operation.summary,

@@ -2,9 +2,6 @@
 //!
 //! The router checks each request against the description, and the OpenAPI document is made from it.
 
-use std::pin::Pin;
-
-use axum::response::Response;
 use hivemind_api::model::ApiErrorKind::{
     self, BadBody, Changed, Conflict, MediaType, NoQuorum, NotFound, OutcomeUnknown, TooSlow, Unavailable,
 };
@@ -12,8 +9,9 @@ use hivemind_core::wire::access::Right;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 use super::api_error::ApiError;
+use super::handler::{BoundHandler, Handler, WithQuery, WithoutQuery};
 use super::parameter::{CONSISTENCY, DRY_RUN, Parameter, RECORD_CONSISTENCY, REGION};
-use super::request_context::RequestContext;
+use super::query::{QueryText, RequestOptions, RouteQuery};
 
 /// An HTTP method. `Get` also allows HEAD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,7 +80,9 @@ pub(super) struct Operation {
     pub(super) expert: Option<Expert>,
     /// The parameters in the path, in its order.
     pub(super) path_parameters: &'static [Parameter],
-    /// The query parameters and headers.
+    /// The fields of the handler's query. [`Operation::handled`] takes them from its type.
+    pub(super) query: &'static [Parameter],
+    /// The [`RequestOptions`] and headers that it offers.
     pub(super) parameters: &'static [Parameter],
     pub(super) body: Option<RequestBody>,
     /// A description of the event stream, if the client can request one with `Accept: text/event-stream`.
@@ -96,14 +96,17 @@ pub(super) struct Operation {
     pub(super) problems: &'static [ApiErrorKind],
 }
 
-/// Handles a checked request. The future is boxed, so that the router does not contain the state of all handlers.
-type Handler = for<'a> fn(&'a RequestContext) -> Pin<Box<dyn Future<Output = Result<Response, ApiError>> + Send + 'a>>;
-
 /// An operation and its handler.
 #[derive(Clone, Copy)]
 pub(super) struct Route {
     pub(super) operation: Operation,
-    pub(super) handler: Handler,
+    handler: Handler,
+}
+
+/// A route with the query of one request.
+pub(super) struct BoundRoute {
+    pub(super) operation: &'static Operation,
+    pub(super) handler: Box<dyn BoundHandler>,
 }
 
 /// Problems of a read of one named object.
@@ -124,6 +127,7 @@ impl Operation {
             is_for_monitoring: false,
             expert: None,
             path_parameters: &[],
+            query: &[],
             parameters: &[],
             body: None,
             stream: None,
@@ -228,14 +232,34 @@ impl Operation {
         Operation { problems, ..self }
     }
 
-    pub(super) const fn handled_by(self, handler: Handler) -> Route {
-        Route { operation: self, handler }
+    /// All query parameters and headers, from the place of the data to the way of reading it.
+    pub(super) fn query_and_headers(&self) -> impl Iterator<Item = &'static Parameter> + Clone {
+        let has_region = self.parameters.first().is_some_and(|first| first.name == REGION.name);
+        let (region, others) = self.parameters.split_at(usize::from(has_region));
+        region.iter().chain(self.query).chain(others)
+    }
+
+    pub(super) const fn handled_by(self, handler: WithoutQuery) -> Route {
+        Route { operation: self, handler: Handler::WithoutQuery(handler) }
+    }
+
+    /// Adds a handler that reads a query. The route accepts and describes exactly the fields of that type, and its options.
+    pub(super) const fn handled<Q: RouteQuery>(self, handler: &'static WithQuery<Q>) -> Route {
+        Route { operation: Operation { query: Q::PARAMETERS, ..self }, handler: Handler::WithQuery(handler) }
     }
 }
 
 impl Route {
     /// The same route with the method OPTIONS, which HAProxy uses for health checks by default.
     pub(super) const fn as_health_check(self, id: &'static str) -> Self {
-        Operation { method: Method::Options, id, summary: "The same as GET, for health checks", ..self.operation }.handled_by(self.handler)
+        let operation = Operation { method: Method::Options, id, summary: "The same as GET, for health checks", ..self.operation };
+        Route { operation, ..self }
+    }
+
+    /// Checks and parses the query of a request.
+    pub(super) fn bind(&'static self, query: &str) -> Result<(BoundRoute, RequestOptions), ApiError> {
+        let text = QueryText::split(query, self.operation.query_and_headers())?;
+        let route = BoundRoute { operation: &self.operation, handler: self.handler.bind(&text)? };
+        Ok((route, RequestOptions::parse(&text)?))
     }
 }

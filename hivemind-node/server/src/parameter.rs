@@ -1,22 +1,16 @@
-//! Describes the query parameters and headers of the API. A resource describes the parameters in its paths itself.
+//! Describes the options and headers of requests. `query/field.rs` has the other query parameters, and each resource those in its paths.
 
-use hivemind_api::{DEFAULT_HTTP_PORT, DURATION_PATTERN, LIFETIME_PATTERN};
+use hivemind_api::DURATION_PATTERN;
 use hivemind_core::wire::region::RegionName;
 use serde_json::{Value, json};
 
-use super::cursor;
 use Rule::{Choices, DefaultText, Flag, MaxLength, MinLength, Number, Pattern};
-
-/// The largest and default number of items in a page.
-pub(super) const MAX_PAGE: u16 = 1000;
-/// The longest value of `after` in a list that is sorted by name.
-pub(super) const MAX_AFTER_LENGTH: usize = 160;
 
 /// The name of a region, as a regular expression.
 pub(super) const REGION_PATTERN: &str = "^[a-z0-9_-]{1,24}$";
 /// The name of a stream or consumer.
 pub(super) const STREAM_PATTERN: &str = "^[a-z0-9_-]{1,64}$";
-const REVISION_PATTERN: &str = "^[0-9]{1,19}$";
+pub(super) const REVISION_PATTERN: &str = "^[0-9]{1,19}$";
 /// `*`, or a list of entity tags. A revision needs no quotes.
 const TAGS_PATTERN: &str = r#"^([*]|([0-9]{1,18}|(W/)?"[!#-~]*")(, ?([0-9]{1,18}|(W/)?"[!#-~]*"))*)$"#;
 
@@ -48,10 +42,6 @@ pub(super) enum Rule {
     Flag,
 }
 
-const fn query(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Parameter {
-    Parameter { name, location: "query", description, rules }
-}
-
 const fn header(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Parameter {
     Parameter { name, location: "header", description, rules }
 }
@@ -60,6 +50,14 @@ impl Parameter {
     /// A parameter in the path. The handler checks its value.
     pub(super) const fn in_path(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Self {
         Parameter { name, location: "path", description, rules }
+    }
+
+    pub(super) const fn in_query(name: &'static str, description: &'static str, rules: &'static [Rule]) -> Self {
+        Parameter { name, location: "query", description, rules }
+    }
+
+    pub(super) fn is_in_query(&self) -> bool {
+        self.location == "query"
     }
 
     /// The parameter object of OpenAPI.
@@ -81,92 +79,27 @@ impl Parameter {
     }
 }
 
-/// The parameters of a list that is sorted by name.
-pub(super) const LIST_PARAMETERS: &[Parameter] = &[AFTER_NAME, LIMIT, CONSISTENCY];
-
-pub(super) const AFTER_POSITION: Parameter = query(
-    "after",
-    "Return events after this position. Default: from the first one; in a stream, only new ones.",
-    &[Pattern(cursor::PATTERN)],
-);
-pub(super) const AFTER_NAME: Parameter = query("after", "The value of `next` from the previous page.", &[MaxLength(MAX_AFTER_LENGTH)]);
-pub(super) const AFTER_KEY: Parameter =
-    query("after", "The value of `next` from the previous page.", &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+$"), MaxLength(512)]);
 pub(super) const AFTER_REVISION: Parameter =
-    query("after", "With `wait`: the revision that the client has. Default: 0, it has none.", &[Pattern(REVISION_PATTERN)]);
-pub(super) const AFTER_NUMBER: Parameter = query(
-    "after",
-    "Continue after this: `next` of the last response, or the number of bytes of output that the client has.",
-    &[Pattern(REVISION_PATTERN)],
-);
-pub(super) const LIMIT: Parameter =
-    query("limit", "The maximum number of items in the page.", &[Number { max: MAX_PAGE, default: MAX_PAGE }]);
-pub(super) const CONSISTENCY: Parameter = query(
+    Parameter::in_query("after", "With `wait`: the revision that the client has. Default: 0, it has none.", &[Pattern(REVISION_PATTERN)]);
+pub(super) const CONSISTENCY: Parameter = Parameter::in_query(
     "consistency",
     "`linearizable` waits until the node has everything that was committed before the request.",
     &[Choices(&["local", "linearizable"]), DefaultText("local")],
 );
-pub(super) const RECORD_CONSISTENCY: Parameter = query(
+pub(super) const RECORD_CONSISTENCY: Parameter = Parameter::in_query(
     "consistency",
     "`linearizable`: the response has everything that was acknowledged before the request. `local`: it can be slightly older, and \
      also works without a majority of the voters.",
     &[Choices(&["linearizable", "local"]), DefaultText("linearizable")],
 );
-pub(super) const DRY_RUN: Parameter = query("dry_run", "Only check whether the request would succeed.", &[Flag]);
-pub(super) const PORT: Parameter = query(
-    "port",
-    "The port of the targets, for example 9100 for the node exporter. Default: 6553.",
-    &[Number { max: u16::MAX, default: DEFAULT_HTTP_PORT }],
-);
-pub(super) const PREFIX: Parameter = query("prefix", "Only keys that start with this text, such as `settings/`.", &[MaxLength(512)]);
-pub(super) const FROM: Parameter = query(
-    "from",
-    "`start`: from the oldest record. `new`: only new ones. A revision: the records after it. An age such as `10min`, or a time in RFC 3339: \
-     the records since then.",
-    &[Pattern(hivemind_api::START_PATTERN)],
-);
-pub(super) const SINCE: Parameter = query(
-    "since",
-    "The first time: an age such as `10min`, a time in RFC 3339, milliseconds since 1970, or `start`. Default: a day before `until`.",
-    &[Pattern(hivemind_api::START_PATTERN)],
-);
-pub(super) const UNTIL: Parameter =
-    query("until", "The last time, in the same forms. Default: now.", &[Pattern(hivemind_api::START_PATTERN)]);
-pub(super) const HOST: Parameter = query("host", "Only what concerns this host.", &[]);
-pub(super) const SERVICE: Parameter = query("service", "Only what concerns this service or application.", &[]);
-pub(super) const KIND: Parameter = query("kind", "Only entries of this kind.", &[Choices(hivemind_api::model::TimelineEntry::KINDS)]);
-pub(super) const AT_REVISION: Parameter =
-    query("revision", "The keys as they were at this revision. Pass that of the first page for all others.", &[Pattern(REVISION_PATTERN)]);
-pub(super) const FILTER: Parameter = query(
-    "filter",
-    "Only these subjects. `*` stands for one part, and a final `>` for all remaining ones: `eu.>`. Spaces separate several filters.",
-    &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+( [^\s\x00-\x1f\x7f-\x9f]+)*$"), MaxLength(512), DefaultText(">")],
-);
-pub(super) const TABLE: Parameter = query("table", "The table. Default: `kv`.", &[Pattern(STREAM_PATTERN), DefaultText("kv")]);
-pub(super) const REGION: Parameter =
-    query("region", "The region that has the records. Default: `global`.", &[Pattern(REGION_PATTERN), DefaultText(RegionName::GLOBAL)]);
-pub(super) const TTL: Parameter = query("ttl", "The lifetime of the key or session, such as `30s`.", &[Pattern(LIFETIME_PATTERN)]);
-/// Each value that the pattern allows is at most 365 days.
-pub(super) const LEASE_TTL: Parameter = query(
-    "ttl",
-    "The lifetime of the lease, at most 365 days. Default: `15s`.",
-    &[Pattern(
-        "^(([1-9][0-9]{0,8}ms|[1-9][0-9]{0,6}s|[1-9][0-9]{0,4}(m|min)|[1-9][0-9]{0,2}h|[1-9][0-9]?d){1,3}|([12][0-9]{2}|3[0-5][0-9]|36[0-5])d)$",
-    )],
+pub(super) const DRY_RUN: Parameter = Parameter::in_query("dry_run", "Only check whether the request would succeed.", &[Flag]);
+pub(super) const REGION: Parameter = Parameter::in_query(
+    "region",
+    "The region that has the records. Default: `global`.",
+    &[Pattern(REGION_PATTERN), DefaultText(RegionName::GLOBAL)],
 );
 pub(super) const WAIT: Parameter =
-    query("wait", "Wait up to this time for something new, such as `30s`. At most one minute.", &[Pattern(DURATION_PATTERN)]);
-pub(super) const MAX_STALE: Parameter = query(
-    "max_stale",
-    "Fail if the node has had no contact with the leader for longer than this, such as `5min`. Default: never, because old answers are \
-     better than none.",
-    &[Pattern(DURATION_PATTERN)],
-);
-pub(super) const PASSWORDS: Parameter = query(
-    "passwords",
-    "`shown`: endpoints have their user names and passwords. `hidden`: they have `***` in their place.",
-    &[Choices(&["hidden", "shown"]), DefaultText("hidden")],
-);
+    Parameter::in_query("wait", "Wait up to this time for something new, such as `30s`. At most one minute.", &[Pattern(DURATION_PATTERN)]);
 pub(super) const IF_MATCH: Parameter = header(
     "If-Match",
     "Only if the newest record has one of these revisions: `\"17\"`. `*`: only if there is one.",

@@ -11,6 +11,10 @@ use time::format_description::well_known::Rfc3339;
 /// The maximum number of digits of a number in an age.
 const MAX_AGE_DIGITS: usize = 11;
 
+/// The forms of a [`Start`], for errors.
+pub(crate) const START_FORMS: &str =
+    "`start`, `new`, a revision, an age such as 10min, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z";
+
 /// The value of `from`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
@@ -39,10 +43,11 @@ impl Start {
             _ => parse_revision(text).map(ReadStart::After),
         };
         let ago = || duration_text::parse(text).ok().filter(|_| longest_number(text) <= MAX_AGE_DIGITS).map(Start::Ago);
-        position.map(Start::Position).or_else(ago).or_else(|| parse_time(text).map(Start::Time)).ok_or_else(|| {
-            "`from` must be `start`, `new`, a revision, an age such as 10min, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z"
-                .to_owned()
-        })
+        position
+            .map(Start::Position)
+            .or_else(ago)
+            .or_else(|| parse_time(text).map(Start::Time))
+            .ok_or_else(|| format!("`from` must be {START_FORMS}"))
     }
 }
 

@@ -22,7 +22,7 @@ use super::authorization::AuthorizedCredential;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::patience;
-use super::query_parameters::QueryParameters;
+use super::query::RequestOptions;
 use super::response_budget::Reservation;
 use super::{entity_tags, response};
 
@@ -31,7 +31,7 @@ pub(super) struct RequestContext {
     pub(super) app: Arc<AppState>,
     pub(super) client: ClientAddr,
     pub(super) slot: Arc<ConnectionSlot>,
-    pub(super) query: QueryParameters,
+    pub(super) options: RequestOptions,
     /// The values of the path's parameters, such as the name in `/api/v1/members/{name}`.
     pub(super) path_parameters: Vec<String>,
     pub(super) body: Vec<u8>,

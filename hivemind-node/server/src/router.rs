@@ -22,13 +22,13 @@ use super::body::{self, Upload, check_length};
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::forwarding::Forwardable;
-use super::operation::{Method, Operation, RequestBody, Route};
+use super::operation::{BoundRoute, Method, Operation, RequestBody, Route};
 use super::parameter::IF_MATCH;
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::request_log::ChangeMark;
 use super::response_budget::Reservation;
 use super::routes::retries;
-use super::{query_parameters, response, routes};
+use super::{response, routes};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;
@@ -65,7 +65,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         Some(RequestBody::Content | RequestBody::Entry(_)) => MAX_BODY_BYTES,
     });
     check_length(&parts.headers, max_body)?;
-    let query = query_parameters::parse(&parts.uri, operation.parameters)?;
+    let (route, options) = route.bind(parts.uri.query().unwrap_or_default())?;
     let client = *parts.extensions.get::<ClientAddr>().expect("the request pipeline adds the client address");
     if matches!(client, ClientAddr::Member(_)) && operation.expert.is_none() {
         return Err(ApiError::new(ApiErrorKind::Forbidden, "members cannot pass this request on; send it to the node that it concerns"));
@@ -77,7 +77,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         let needed = match operation.is_about_records {
             true => NeededRight::Records(right),
             false if operation.is_for_monitoring => NeededRight::Monitoring,
-            false => NeededRight::Cluster(if query.dry_run { right.min(Right::Write) } else { right }),
+            false => NeededRight::Cluster(if options.dry_run { right.min(Right::Write) } else { right }),
         };
         match client {
             // Clients of the Unix socket have all rights of the node, unless they use those of a credential for records.
@@ -91,10 +91,10 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         }
     }
     if let Some(mark) = parts.extensions.get::<ChangeMark>() {
-        mark.set_for(operation, query.dry_run);
+        mark.set_for(operation, options.dry_run);
     }
     let slot = parts.extensions.remove::<Arc<ConnectionSlot>>().expect("the request pipeline adds the slot");
-    if query.records.wait.is_zero() {
+    if options.wait.is_zero() {
         slot.become_connection().await?;
     }
     let path_parameters = path_parameters(&mut parts).await?;
@@ -115,7 +115,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         app,
         client,
         slot,
-        query,
+        options,
         path_parameters,
         body,
         headers,
@@ -128,16 +128,16 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         needed_room,
         translation,
     };
-    if request.query.linearizable {
+    if request.options.linearizable {
         request.wait_for_quorum().await?;
     }
-    if !request.slot.is_stream() && (request.wants_stream() || !request.query.records.wait.is_zero()) {
+    if !request.slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
         request.app.streams.make_room(client, &request.app.connections).await;
     }
     let response = match forwardable {
-        None => call_within_budget(route, &mut request).await?,
+        None => call_within_budget(&route, &mut request).await?,
         // Boxed, because its state would make every request larger.
-        Some(forwardable) => Box::pin(call_here_or_elsewhere(route, &mut request, &forwardable)).await?,
+        Some(forwardable) => Box::pin(call_here_or_elsewhere(&route, &mut request, &forwardable)).await?,
     };
     // A read may have waited for minutes. The answer to a change must not be withheld.
     if let Some(credential) = &request.credential
@@ -148,7 +148,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     Ok(response::with_stale_since(request.stale_since.get().copied(), body::count_until_sent(response, request.reservation)))
 }
 
-async fn call_here_or_elsewhere(route: &Route, request: &mut RequestContext, forwardable: &Forwardable) -> Result<Response, ApiError> {
+async fn call_here_or_elsewhere(route: &BoundRoute, request: &mut RequestContext, forwardable: &Forwardable) -> Result<Response, ApiError> {
     if let Some(response) = forwardable.read(request).await {
         return Ok(response);
     }
@@ -157,13 +157,13 @@ async fn call_here_or_elsewhere(route: &Route, request: &mut RequestContext, for
 }
 
 /// Calls the handler. If the budget has no room for the response, waits and calls it again.
-async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
+async fn call_within_budget(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
     let limits = request.app.settings.limits;
     loop {
         let response = retries::call(route, request).await.unwrap_or_else(ApiError::into_response);
-        let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.query.dry_run;
+        let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.options.dry_run;
         if is_change && response.status().is_success() {
-            routes::record_request(request, &route.operation);
+            routes::record_request(request, route.operation);
         }
         let response = request.translation.apply(response).await;
         let size = body::size(&response).unwrap_or_default();
@@ -178,7 +178,7 @@ async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Resu
             return Err(no_room());
         }
         // The first call has waited for a change already.
-        request.query.records.wait = Duration::ZERO;
+        request.options.wait = Duration::ZERO;
         (request.deadline, request.stale_since) = (Instant::now() + limits.request_timeout, OnceLock::new());
     }
 }

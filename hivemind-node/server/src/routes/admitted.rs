@@ -16,14 +16,14 @@ use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
 use super::changes::{commit, parse_grants, unconfirmed_voters, view_for_dry_run};
-use super::lists::{only_voters_know, page_of};
+use super::lists::{ListQuery, only_voters_know, page_of};
 use super::members::MEMBER_NAME;
 use super::refusal_error::refusal_error;
 use super::tokens::role_permissions;
 use crate::api_error::ApiError;
 use crate::conversions::state;
+use crate::handler::WithQuery;
 use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
-use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
@@ -37,10 +37,9 @@ pub(super) const ROUTES: &[Route] = &[
         "All hosts that were admitted, members or not; only voters know them",
     )
     .right(Right::Admin)
-    .parameters(LIST_PARAMETERS)
     .problems(PARTIAL_LIST_PROBLEMS)
     .expert(Expert::Voter)
-    .handled_by(|request| Box::pin(admitted_hosts(request))),
+    .handled(&WithQuery(|request, query| Box::pin(admitted_hosts(request, query)))),
     Operation::voter_change::<PermissionsResult>(
         "/api/v1/members/{name}/permissions",
         "setPermissions",
@@ -51,12 +50,12 @@ pub(super) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(set_permissions(request))),
 ];
 
-async fn admitted_hosts(request: &RequestContext) -> Result<Response, ApiError> {
+async fn admitted_hosts(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let hosts = known_hosts(request, &view).await?;
     let mut hosts: Vec<_> = hosts.into_iter().map(|host| (host.info.name.to_string(), host)).collect();
     hosts.sort_unstable_by(|a, b| a.0.cmp(&b.0));
-    let (page, next) = page_of(hosts, request.query.after_name.as_deref(), request.query.limit);
+    let (page, next) = page_of(hosts, query.after.as_deref(), query.limit);
     let body = AdmittedHosts { hosts: page.into_iter().map(|host| admitted_host(host, request, &view)).collect(), complete: true, next };
     request.respond(&view, &body)
 }
@@ -114,7 +113,7 @@ pub(super) async fn change(
         let result = ActionResult { action, member: member.clone(), outcome, position, token };
         Ok(Some(response::with_view_headers(&request.app, view, response::json(&result))))
     };
-    if request.query.dry_run {
+    if request.options.dry_run {
         return result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), None);
     }
     let token = if action == Action::Evict { token_of(request, view, key).await } else { None };
@@ -152,7 +151,7 @@ pub(super) async fn revoke_token(request: &RequestContext, token: PublicKey, oth
 async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let PermissionsBody { roles, voter, grants } = request.body()?;
-    let view = if request.query.dry_run { view_for_dry_run(request).await? } else { request.view()? };
+    let view = if request.options.dry_run { view_for_dry_run(request).await? } else { request.view()? };
     let host = known_hosts(request, &view).await?.into_iter().find(|host| host.info.name == name);
     let unknown =
         || ApiError::new(ApiErrorKind::NotFound, format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"));
@@ -184,7 +183,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
         outcome,
         position,
     };
-    if request.query.dry_run {
+    if request.options.dry_run {
         return request.respond(&view, &result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), Vec::new()));
     }
     let command = ControlOperation::SetPermissions { key, permissions: permissions.clone() };

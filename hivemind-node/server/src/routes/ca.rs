@@ -57,7 +57,7 @@ fn describe(authority: &CertificateDer<'static>) -> CaCertificate {
 }
 
 async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         request.app.handle.current_ca_for_rotation().map_err(|error| rotation_error(request, &error))?;
         let body = RotateAuthorityResult {
@@ -92,7 +92,7 @@ fn rotation_error(request: &RequestContext, error: &CaRotationError) -> ApiError
 
 async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RetireBody = request.body()?;
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         if view.cluster_state.trusted_cas().former().is_none() {
             return Err(refusal_error(request, &Refusal::NoFormerCa));

@@ -14,26 +14,26 @@ use hivemind_runtime::NodeHandle;
 use imbl::ordmap::DiffItem;
 
 use super::list_stream;
-use super::lists::{has_all_configs, page_of};
+use super::lists::{ListQuery, has_all_configs, page_of};
 use super::members::MEMBER_NAME;
 use crate::api_error::ApiError;
 use crate::cursor::Cursor;
 use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::handler::WithQuery;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
-use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 use crate::response;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").parameters(LIST_PARAMETERS).stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").expert(Expert::KnowsConfigs).handled_by(|request| Box::pin(configs(request))),
+    Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").expert(Expert::KnowsConfigs).handled(&WithQuery(|request, query| Box::pin(configs(request, query)))),
     Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).expert(Expert::KnowsConfigs).handled_by(|request| Box::pin(config(request))),
 ];
 
-async fn configs(request: &RequestContext) -> Result<Response, ApiError> {
+async fn configs(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let app = &request.app;
     if request.wants_stream() {
-        let resumed_from = list_stream::resumed_from(request)?;
+        let resumed_from = list_stream::resumed_from(request, query)?;
         let handle = app.handle.clone();
         let first_view = Arc::clone(&view);
         let response = event_stream::start(request, |writer| Box::pin(write_configs(writer, handle, first_view, resumed_from)))?;
@@ -43,7 +43,7 @@ async fn configs(request: &RequestContext) -> Result<Response, ApiError> {
         view.hosts().map(|(member, config)| (member.name.to_string(), (member.as_ref(), config.as_ref()))).collect();
     stored.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let total = stored.len() as u64;
-    let (page, next) = page_of(stored, request.query.after_name.as_deref(), request.query.limit);
+    let (page, next) = page_of(stored, query.after.as_deref(), query.limit);
     let configs = page.into_iter().map(|(member, config)| summary(member, config)).collect();
     let body = Configs { configs, total, complete: has_all_configs(&view), next };
     request.respond(&view, &body)

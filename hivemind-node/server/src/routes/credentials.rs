@@ -134,7 +134,7 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
     if monitoring || ttl.is_some() {
         request.require_feature(CREDENTIALS_2, "a credential with a lifetime or for monitoring")?;
     }
-    if request.query.dry_run {
+    if request.options.dry_run {
         return dry_run_result(request).await;
     }
     let node = &request.app.handle;
@@ -155,7 +155,7 @@ async fn rotate_credential(request: &RequestContext) -> Result<Response, ApiErro
     request.require_feature(CREDENTIALS_2, "a rotation")?;
     let view = view_for_change(request).await?;
     let id = find(request, &view)?.id;
-    if request.query.dry_run {
+    if request.options.dry_run {
         return dry_run_result(request).await;
     }
     let rotation = request.app.handle.rotate_credential(id, overlap_s.map_or(DEFAULT_OVERLAP, Duration::from_secs));
@@ -192,7 +192,7 @@ fn find<'a>(request: &RequestContext, view: &'a View) -> Result<KnownCredential<
 }
 
 async fn view_for_change(request: &RequestContext) -> Result<Arc<View>, ApiError> {
-    if request.query.dry_run { view_for_dry_run(request).await } else { request.view() }
+    if request.options.dry_run { view_for_dry_run(request).await } else { request.view() }
 }
 
 async fn change_credential(request: &RequestContext) -> Result<Response, ApiError> {
@@ -204,7 +204,7 @@ async fn change_credential(request: &RequestContext) -> Result<Response, ApiErro
     let grants = grants.map(|grants| parse_grants(&grants)).transpose()?.unwrap_or_else(|| known.grants.clone());
     let changed = access::Credential { right, grants: grants.clone(), ..known.clone() };
     let response = apply_change(request, id, &changed, ControlOperation::ChangeCredential { id, right, grants }).await?;
-    if !request.query.dry_run {
+    if !request.options.dry_run {
         tracing::info!(credential = %id, ?right, grants = ?changed.grants, "changed the rights of a credential over HTTP");
     }
     Ok(response)
@@ -226,7 +226,7 @@ async fn apply_change(
     operation: ControlOperation,
 ) -> Result<Response, ApiError> {
     let credential = credential_json(id, changed);
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = request.view()?;
         let position = view.cluster_state.position().to_string();
         let result = ChangedCredential { credential, outcome: ActionOutcome::DryRun, position, unconfirmed: Vec::new() };
@@ -243,7 +243,7 @@ async fn apply_change(
 
 async fn revoke_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let id = credential_id(request)?;
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         if view.cluster_state.credential_table().get(id).is_none() {
             return Err(refusal_error(request, &Refusal::NoSuchCredential { id }));

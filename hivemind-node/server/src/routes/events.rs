@@ -13,10 +13,11 @@ use crate::api_error::ApiError;
 use crate::cursor::Cursor;
 use crate::event_history::EventHistory;
 use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::handler::WithQuery;
 use crate::operation::{Operation, Route};
-use crate::parameter::{AFTER_POSITION, CONSISTENCY, LIMIT};
+use crate::query::{field, route_query};
 use crate::request_context::RequestContext;
-use crate::{query_parameters, response};
+use crate::response;
 
 /// The header with the last event that a client has received (HTML standard, section 9.2.4).
 pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
@@ -26,15 +27,21 @@ const BATCH_SIZE: usize = 64;
 
 pub(super) const ROUTES: &[Route] =
     &[Operation::read::<EventPage>("/api/v1/events", "listEvents", "The events of the cluster that this node has")
-        .parameters(&[AFTER_POSITION, LIMIT, CONSISTENCY])
         .stream(
             "New events, named `log`. An event `gap` reports missing ones. Event ids are positions; `Last-Event-ID` resumes the stream.",
         )
-        .handled_by(|request| Box::pin(events(request)))];
+        .handled(&WithQuery(|request, query| Box::pin(events(request, query))))];
 
-async fn events(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct EventsQuery {
+        after: Option<Cursor> = AFTER_POSITION,
+        limit: usize = LIMIT,
+    }
+}
+
+async fn events(request: &RequestContext, query: &EventsQuery) -> Result<Response, ApiError> {
     let app = &request.app;
-    let after = last_event_id(request)?.or(request.query.after_position);
+    let after = last_event_id(request)?.or(query.after);
     request.view()?;
     // After a start, wait until the node has loaded the events on its disk.
     wait_for_history(request, Index(0)).await?;
@@ -55,7 +62,7 @@ async fn events(request: &RequestContext) -> Result<Response, ApiError> {
         let (event_history, handle) = (Arc::clone(&app.event_history), app.handle.clone());
         event_stream::start(request, |writer| Box::pin(write_events(writer, event_history, handle, after)))?
     } else {
-        let page = app.event_history.after(after, request.query.limit);
+        let page = app.event_history.after(after, query.limit);
         let next = page.next.map(|next| next.to_string());
         response::json(&EventPage { events: page.events, gap: page.gap, next, more: page.more })
     };
@@ -80,8 +87,8 @@ async fn wait_for_history(request: &RequestContext, index: Index) -> Result<(), 
 /// The position in the header `Last-Event-ID`, if the client sent one.
 pub(super) fn last_event_id(request: &RequestContext) -> Result<Option<Cursor>, ApiError> {
     let Some(value) = request.headers.get(LAST_EVENT_ID).filter(|_| request.wants_stream()) else { return Ok(None) };
-    let cursor = query_parameters::parse_position("the header `Last-Event-ID`", value.to_str().unwrap_or_default());
-    cursor.map(Some).map_err(|error| ApiError::new(ApiErrorKind::BadRequest, error.detail))
+    let cursor = field::position(value.to_str().unwrap_or_default());
+    cursor.map(Some).map_err(|fault| ApiError::new(ApiErrorKind::BadRequest, format!("the header `Last-Event-ID` {fault}")))
 }
 
 async fn write_events(

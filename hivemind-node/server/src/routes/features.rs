@@ -111,7 +111,7 @@ async fn release_feature(request: &RequestContext) -> Result<Response, ApiError>
 /// Proposes a command about a feature, or checks it in a dry run.
 async fn change(request: &RequestContext, feature: &FeatureName, command: ControlOperation, action: &str) -> Result<Response, ApiError> {
     let name = feature.to_string();
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         let state = &view.cluster_state;
         let enables = matches!(command, ControlOperation::EnableFeature { .. }) && !state.features().contains(feature);

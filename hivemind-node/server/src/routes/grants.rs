@@ -24,7 +24,7 @@ async fn grants_setting(request: &RequestContext) -> Result<Response, ApiError> 
 
 async fn switch_grants(request: &RequestContext) -> Result<Response, ApiError> {
     let GrantsSetting { enabled } = request.body()?;
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         let position = view.cluster_state.position().to_string();
         return request.respond(&view, &SwitchedGrants { enabled, outcome: ActionOutcome::DryRun, position, unconfirmed: Vec::new() });

@@ -1,13 +1,16 @@
 //! Health and readiness checks.
 
+use std::time::Duration;
+
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Readiness};
 use hivemind_core::machine::Phase;
 
 use super::status::{milliseconds, phase};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Operation, Route};
-use crate::parameter::MAX_STALE;
+use crate::query::route_query;
 use crate::request_context::RequestContext;
 use crate::response;
 
@@ -19,9 +22,9 @@ const READINESS: Route = Operation {
     right: None,
     ..Operation::read::<Readiness>("/readyz", "getReadiness", "Whether the node is a member and ready for requests")
 }
-.parameters(&[MAX_STALE])
+.parameters(&[])
 .problems(&[ApiErrorKind::Unavailable])
-.handled_by(|request| Box::pin(readyz(request)));
+.handled(&WithQuery(|request, query| Box::pin(readyz(request, query))));
 
 pub(super) const ROUTES: &[Route] =
     &[HEALTH, HEALTH.as_health_check("checkHealth"), READINESS, READINESS.as_health_check("checkReadiness")];
@@ -30,7 +33,13 @@ async fn healthz() -> Result<Response, ApiError> {
     Ok(response::text(TEXT_TYPE, "ok\n"))
 }
 
-async fn readyz(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct ReadinessQuery {
+        max_stale: Option<Duration> = MAX_STALE,
+    }
+}
+
+async fn readyz(request: &RequestContext, query: &ReadinessQuery) -> Result<Response, ApiError> {
     let status = request.app.handle.status();
     if let Some(reason) = status.stopped {
         return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
@@ -38,7 +47,7 @@ async fn readyz(request: &RequestContext) -> Result<Response, ApiError> {
     let detail = match status.machine.phase {
         Phase::Member => {
             let silence = request.app.handle.time_since_leader_contact().unwrap_or_else(|| request.app.handle.uptime());
-            if let Some(max_stale) = request.query.max_stale.filter(|max_stale| silence > *max_stale) {
+            if let Some(max_stale) = query.max_stale.filter(|max_stale| silence > *max_stale) {
                 let detail = format!(
                     "the node has had no contact with the leader for {} s, which is longer than `max_stale` ({} s). It still serves its last data",
                     silence.as_secs(),

@@ -93,10 +93,10 @@ async fn change_one(request: &RequestContext, create: impl FnOnce(String) -> Ins
 
 async fn change(request: &RequestContext, id: String, changes: Vec<InstanceChange>) -> Result<Response, ApiError> {
     send(request, changes).await?;
-    request.respond(&*request.view_after_change()?, &HostServicesResult { services: vec![id], dry_run: request.query.dry_run })
+    request.respond(&*request.view_after_change()?, &HostServicesResult { services: vec![id], dry_run: request.options.dry_run })
 }
 
 async fn send(request: &RequestContext, changes: Vec<InstanceChange>) -> Result<InstanceList, ApiError> {
     let grants = request.credential.as_ref().and_then(|credential| request.app.handle.registration_grants(&credential.secret));
-    Ok(in_time(request, registry(request)?.instances(InstanceRequest { changes, grants, dry_run: request.query.dry_run })).await?.list)
+    Ok(in_time(request, registry(request)?.instances(InstanceRequest { changes, grants, dry_run: request.options.dry_run })).await?.list)
 }

@@ -107,7 +107,7 @@ async fn change(request: &RequestContext, change: ServiceChange) -> Result<Respo
         ClientAddr::Unix(UnixPeer { uid, .. }) => Some(uid),
         ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => None,
     };
-    let dry_run = request.query.dry_run;
+    let dry_run = request.options.dry_run;
     let change_name = match &change {
         ServiceChange::Add(_) => Some("added"),
         ServiceChange::Remove(_) => Some("removed"),

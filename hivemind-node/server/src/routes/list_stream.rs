@@ -12,6 +12,7 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use super::events::last_event_id;
+use super::lists::ListQuery;
 use crate::api_error::ApiError;
 use crate::cursor::Cursor;
 use crate::event_stream::{self, Closed, EventStreamWriter};
@@ -36,7 +37,7 @@ pub(super) struct ItemKind<T> {
 
 /// Starts a stream with the items in `view` and their later changes. Fails if this node will never know all items: no other member has taken
 /// the request then, but one may return.
-pub(super) fn start<T>(request: &RequestContext, view: Arc<View>, kind: ItemKind<T>) -> Result<Response, ApiError>
+pub(super) fn start<T>(request: &RequestContext, query: &ListQuery, view: Arc<View>, kind: ItemKind<T>) -> Result<Response, ApiError>
 where
     T: Serialize + PartialEq + Send + Sync + 'static,
 {
@@ -45,7 +46,7 @@ where
         let detail = "this node does not know all hosts, and no other node has answered it; the cluster needs a running member with the role `observer`";
         return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
     }
-    let resumed_from = resumed_from(request)?;
+    let resumed_from = resumed_from(request, query)?;
     let handle = request.app.handle.clone();
     let catalog = request.app.catalog.clone();
     let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, catalog, kind, resumed_from)))?;
@@ -53,8 +54,8 @@ where
 }
 
 /// The position at which a client resumes the stream of a list.
-pub(super) fn resumed_from(request: &RequestContext) -> Result<Option<Cursor>, ApiError> {
-    if request.query.after_name.as_ref().is_some_and(|after| !after.is_empty()) {
+pub(super) fn resumed_from(request: &RequestContext, query: &ListQuery) -> Result<Option<Cursor>, ApiError> {
+    if query.after.as_ref().is_some_and(|after| !after.is_empty()) {
         return Err(ApiError::new(ApiErrorKind::BadQuery, "this event stream has the whole list; request it without `after`"));
     }
     last_event_id(request)

@@ -5,6 +5,15 @@ use hivemind_core::view::View;
 pub(super) use hivemind_services::catalog::has_all_configs;
 
 use crate::api_error::ApiError;
+use crate::query::route_query;
+
+route_query! {
+    /// A page of a list that is sorted by name.
+    pub(super) struct ListQuery {
+        after: Option<String> = AFTER_NAME,
+        limit: usize = LIMIT,
+    }
+}
 
 /// The error if `what` is requested from a node that is not a voter.
 pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {

@@ -47,7 +47,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     } else {
         (request.body()?, None)
     };
-    if request.query.dry_run {
+    if request.options.dry_run {
         // A dry run checks the latest committed state. Without a quorum, the action itself would fail too.
         request.wait_for_quorum().await?;
     }
@@ -70,7 +70,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
-    if request.query.dry_run {
+    if request.options.dry_run {
         check(&view, action, member).map_err(|refusal| refusal_error(request, &refusal))?;
         let checked = result(ActionOutcome::DryRun, view.cluster_state.position().to_string());
         return request.respond(&view, &checked);

@@ -9,11 +9,12 @@ use hivemind_core::wire::member_info::MemberInfo;
 pub(super) use hivemind_services::catalog::member_json;
 
 use super::list_stream::{self, ItemKind};
-use super::lists::page_of;
+use super::lists::{ListQuery, page_of};
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
+use crate::handler::WithQuery;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
-use crate::parameter::{LIST_PARAMETERS, Parameter, Rule};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::RequestContext;
 
 pub(super) const MEMBER_NAME: Parameter =
@@ -24,11 +25,10 @@ const FAILED_MS: u64 = 3 * 24 * 3_600_000;
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Members>("/api/v1/members", "listMembers", "The members, sorted by name")
-        .parameters(LIST_PARAMETERS)
         .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
         .problems(PARTIAL_LIST_PROBLEMS)
         .expert(Expert::KnowsMembers)
-        .handled_by(|request| Box::pin(members(request))),
+        .handled(&WithQuery(|request, query| Box::pin(members(request, query)))),
     Operation::read::<Member>("/api/v1/members/{name}", "getMember", "One member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
@@ -45,16 +45,16 @@ pub(super) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(neighborhoods(request))),
 ];
 
-async fn members(request: &RequestContext) -> Result<Response, ApiError> {
+async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
         let kind = ItemKind { name: "member", items: |catalog| &catalog.members, is_complete: |view| view.cluster_state.is_full() };
-        return list_stream::start(request, view, kind);
+        return list_stream::start(request, query, view, kind);
     }
     let mut members: Vec<(String, &MemberInfo)> =
         view.cluster_state.members().values().map(|member| (member.name.to_string(), member.as_ref())).collect();
     members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
-    let (page, next) = page_of(members, request.query.after_name.as_deref(), request.query.limit);
+    let (page, next) = page_of(members, query.after.as_deref(), query.limit);
     let body = Members {
         members: page.into_iter().map(|member| member_json(&view, member)).collect(),
         total: view.cluster_state.member_ids().len() as u64,

@@ -107,6 +107,10 @@ pub fn document() -> Value {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
+    use hivemind_api::model::ApiErrorKind;
+
     use super::*;
 
     #[test]
@@ -130,6 +134,71 @@ mod tests {
         }
         assert!(missing.is_empty(), "{missing:?}");
         assert!(document.pointer("/components/schemas/LoggedEvent").is_some());
+    }
+
+    fn accepts(route: &'static Route, query: &str) -> bool {
+        route.bind(query).inspect_err(|error| assert_eq!(error.kind, ApiErrorKind::BadQuery)).is_ok()
+    }
+
+    /// Values that the schema of a parameter allows.
+    fn valid_values(schema: &Value) -> Vec<String> {
+        let choices = schema["enum"].as_array().into_iter().flatten();
+        let named = ["default", "minimum", "maximum"].into_iter().filter_map(|key| schema.get(key));
+        let mut values: Vec<_> = choices.chain(named).map(|value| value.to_string().replace('"', "")).collect();
+        if let Some(length) = schema["maxLength"].as_u64() {
+            values.push("x".repeat(length as usize));
+        }
+        values
+    }
+
+    /// Values that it forbids.
+    fn invalid_values(schema: &Value) -> Vec<String> {
+        let mut values = Vec::new();
+        if schema["type"] != "string" || schema["enum"].is_array() {
+            values.extend(["", "0", "-1", "LOCAL", "%ff"].map(str::to_owned));
+        }
+        if schema["pattern"].is_string() {
+            values.extend(["", "%00"].map(str::to_owned));
+        }
+        if let Some(maximum) = schema["maximum"].as_u64() {
+            values.push((maximum + 1).to_string());
+        }
+        if let Some(length) = schema["maxLength"].as_u64() {
+            values.push("x".repeat(length as usize + 1));
+        }
+        values
+    }
+
+    #[test]
+    fn every_route_parses_its_query_as_it_describes_it() {
+        for route in all() {
+            let id = route.operation.id;
+            for parameter in route.operation.query_and_headers().filter(|parameter| parameter.is_in_query()) {
+                let name = parameter.name;
+                let schema = &parameter.to_json()["schema"];
+                for value in valid_values(schema) {
+                    assert!(accepts(route, &format!("{name}={value}")), "{id}: {name}={value}");
+                    assert!(!accepts(route, &format!("{name}={value}&{name}={value}")), "{id}: {name} twice");
+                }
+                for value in invalid_values(schema) {
+                    assert!(!accepts(route, &format!("{name}={value}")), "{id}: {name}={value}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn every_route_refuses_the_parameters_of_other_routes_and_has_no_name_twice() {
+        let names: BTreeSet<_> = all().flat_map(|route| route.operation.query_and_headers()).map(|parameter| parameter.name).collect();
+        for route in all() {
+            let id = route.operation.id;
+            for name in &names {
+                match route.operation.query_and_headers().filter(|own| own.is_in_query() && own.name == *name).count() {
+                    0 => assert!(!accepts(route, &format!("{name}=1")), "{id}: {name}"),
+                    count => assert_eq!(count, 1, "{id}: {name}"),
+                }
+            }
+        }
     }
 
     #[test]

@@ -23,7 +23,9 @@ pub(super) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(ask_daemon(request, SettingsRequest::Show))),
     Operation::change::<Reloaded>("/api/v1/host/settings/reload", "reloadSettings", "Reload the settings of the daemon")
         .problems(PROBLEMS)
-        .handled_by(|request| Box::pin(ask_daemon(request, |reply| SettingsRequest::Reload { is_dry_run: request.query.dry_run, reply }))),
+        .handled_by(|request| {
+            Box::pin(ask_daemon(request, |reply| SettingsRequest::Reload { is_dry_run: request.options.dry_run, reply }))
+        }),
 ];
 
 async fn ask_daemon<T: serde::Serialize>(

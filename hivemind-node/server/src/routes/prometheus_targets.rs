@@ -8,8 +8,9 @@ use hivemind_api::model::{ApiErrorKind, MemberState, PrometheusTargets};
 use super::lists::has_all_configs;
 use crate::api_error::ApiError;
 use crate::conversions::state;
+use crate::handler::WithQuery;
 use crate::operation::{Operation, Route};
-use crate::parameter::{CONSISTENCY, PORT};
+use crate::query::route_query;
 use crate::request_context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -17,9 +18,8 @@ pub(super) const ROUTES: &[Route] = &[
         .for_monitoring()
         .handled_by(|request| Box::pin(service_targets(request))),
     Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/members", "listMemberTargets", "The members as targets of Prometheus")
-        .parameters(&[PORT, CONSISTENCY])
         .for_monitoring()
-        .handled_by(|request| Box::pin(member_targets(request))),
+        .handled(&WithQuery(|request, query| Box::pin(member_targets(request, query)))),
 ];
 
 /// Prometheus removes targets that are not in the list, but keeps them after an error.
@@ -53,12 +53,18 @@ async fn service_targets(request: &RequestContext) -> Result<Response, ApiError>
     request.respond(&view, &targets.collect::<Vec<_>>())
 }
 
-async fn member_targets(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct MemberTargetsQuery {
+        port: u16 = PORT,
+    }
+}
+
+async fn member_targets(request: &RequestContext, query: &MemberTargetsQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     if !view.cluster_state.is_full() {
         return Err(incomplete("members"));
     }
-    let port = request.query.port;
+    let port = query.port;
     let targets: BTreeMap<String, PrometheusTargets> = view
         .members()
         .filter_map(|member| {

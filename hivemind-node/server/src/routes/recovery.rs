@@ -188,7 +188,7 @@ async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiE
     let respond = |outcome, position: Position| {
         request.respond(&*request.view_after_change()?, &RecoveryKeyResult { outcome, position: position.to_string() })
     };
-    if request.query.dry_run {
+    if request.options.dry_run {
         return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
     }
     let position =
@@ -204,7 +204,7 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
     let respond = |outcome, position: Position| {
         request.respond(&*request.view_after_change()?, &RecoveryKeyResult { outcome, position: position.to_string() })
     };
-    if request.query.dry_run {
+    if request.options.dry_run {
         return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
     }
     let position =

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
 use hivemind_client::ClientError;
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, Target};
+use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_selector::HostSelector;
@@ -21,9 +21,11 @@ use tokio::time::timeout;
 use super::members::MEMBER_NAME;
 use super::records::{RegionAccess, Waiting, api_error};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{AFTER_NAME, AFTER_NUMBER, FILTER, LIMIT, Parameter, Rule, WAIT};
+use crate::parameter::{Parameter, Rule, WAIT};
 use crate::patience;
+use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 
 /// A response waits this long for the list of unreachable targets.
@@ -37,8 +39,8 @@ pub(super) const ROUTES: &[Route] = &[
         "listTargets",
         "All admitted hosts, with their labels and methods",
     )
-    .parameters(&[AFTER_NAME])
-    .handled_by(|request| Box::pin(targets(request))),
+    .parameters(&[])
+    .handled(&WithQuery(|request, query| Box::pin(targets(request, query)))),
     Operation::read_records::<model::SelectedTargets>(
         "/api/v1/targets/select",
         "selectTargets",
@@ -49,16 +51,16 @@ pub(super) const ROUTES: &[Route] = &[
     .batch_json::<model::SelectorBody>()
     .handled_by(|request| Box::pin(select(request))),
     Operation::read_records::<model::Runs>("/api/v1/runs", "listRuns", "The runs, the newest first")
-        .parameters(&[FILTER, AFTER_NUMBER, LIMIT])
-        .handled_by(|request| Box::pin(list(request))),
+        .parameters(&[])
+        .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
     Operation::write_records::<model::RunRef>(Method::Post, "/api/v1/runs", "sendRun", "Send a signed run; a repetition has no effect")
         .parameters(&[])
         .batch_json::<model::RunBody>()
         .handled_by(|request| Box::pin(send(request))),
     Operation::read_records::<model::RunDetail>("/api/v1/runs/{run}", "getRun", "A run with the states of its targets")
         .path_parameters(&[RUN])
-        .parameters(&[AFTER_NUMBER, WAIT])
-        .handled_by(|request| Box::pin(show(request))),
+        .parameters(&[WAIT])
+        .handled(&WithQuery(|request, query| Box::pin(show(request, query)))),
     Operation::read_records::<model::SignedRequest>("/api/v1/runs/{run}/request", "getRunRequest", "A run as its sender has signed it")
         .right(Right::Write)
         .path_parameters(&[RUN])
@@ -77,17 +79,23 @@ pub(super) const ROUTES: &[Route] = &[
     Operation::read_records::<model::RunOutput>("/api/v1/runs/{run}/output/{name}", "getRunOutput", "A part of the output of one target")
         .right(Right::Write)
         .path_parameters(&[RUN, MEMBER_NAME])
-        .parameters(&[AFTER_NUMBER])
-        .handled_by(|request| Box::pin(output(request))),
+        .parameters(&[])
+        .handled(&WithQuery(|request, query| Box::pin(output(request, query)))),
 ];
 
 fn run_client(request: &RequestContext) -> RunClient {
     RunClient::new(request.app.handle.clone(), RegionAccess::new(request).client)
 }
 
-async fn targets(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct TargetsQuery {
+        after: Option<String> = AFTER_NAME,
+    }
+}
+
+async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
-    let after = request.query.after_name.as_deref().map(NodeName::new).transpose();
+    let after = query.after.as_deref().map(NodeName::new).transpose();
     let after = after.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("`after` is not the name of a host: {error}")))?;
     let hosts = in_time(request, client.hosts(after)).await?.into_iter().map(host_json).collect();
     request.respond(&view, &model::PossibleTargets { hosts })
@@ -101,11 +109,18 @@ async fn select(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &model::SelectedTargets { cluster, targets, admitted: selection.admitted })
 }
 
-async fn list(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct RunsQuery {
+        filter: SubjectFilter = FILTER,
+        after: u64 = AFTER_NUMBER,
+        limit: usize = LIMIT,
+    }
+}
+
+async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
-    let after = request.query.records.after_revision.0;
-    let (filter, limit) = (request.query.records.filter.clone(), request.query.limit as u32);
-    let runs = in_time(request, client.list(filter, (after > 0).then_some(RunId(after)), limit)).await?;
+    let after = (query.after > 0).then_some(RunId(query.after));
+    let runs = in_time(request, client.list(query.filter.clone(), after, query.limit as u32)).await?;
     request.respond(&view, &model::Runs { next: runs.last().map(|oldest| oldest.id.0), runs: runs.iter().map(run_json).collect() })
 }
 
@@ -126,12 +141,17 @@ async fn cancel(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &model::RunRef { id: id.to_string() })
 }
 
-async fn output(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct OutputQuery {
+        known_bytes: u64 = AFTER_NUMBER,
+    }
+}
+
+async fn output(request: &RequestContext, query: &OutputQuery) -> Result<Response, ApiError> {
     let (view, client) = (request.view()?, run_client(request));
-    let after = request.query.records.after_revision.0;
     let host = NodeName::new(request.path_parameter(1));
     let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
-    let chunk = in_time(request, client.output(run_id(request)?, host, after)).await?;
+    let chunk = in_time(request, client.output(run_id(request)?, host, query.known_bytes)).await?;
     request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
 }
 
@@ -144,8 +164,16 @@ async fn signed_request(request: &RequestContext) -> Result<Response, ApiError> 
     request.respond(&view, &answer)
 }
 
-async fn show(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, client, after) = (request.view()?, run_client(request), request.query.records.after_revision.0);
+route_query! {
+    struct RunDetailQuery {
+        known_version: u64 = AFTER_NUMBER,
+    }
+}
+
+async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let client = run_client(request);
+    let after = query.known_version;
     let id = run_id(request)?;
     // Some target has the highest version of the run. The next read reports an error.
     let is_known = async { after == 0 || !client.changes(id, after - 1, false).await.is_ok_and(|since| since.targets.is_empty()) };

@@ -5,30 +5,29 @@ use hivemind_api::model::{InstanceDetail, ServicePage};
 use hivemind_services::catalog::Catalog;
 
 use super::list_stream::{self, ItemKind};
-use super::lists::{has_all_configs, page_of};
+use super::lists::{ListQuery, has_all_configs, page_of};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
-use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 
 pub(super) const ROUTES: &[Route] =
     &[Operation::read::<ServicePage<InstanceDetail>>("/api/v1/services", "listServices", "The services that hosts publish")
-        .parameters(LIST_PARAMETERS)
         .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
         .problems(PARTIAL_LIST_PROBLEMS)
         .expert(Expert::KnowsConfigs)
-        .handled_by(|request| Box::pin(services(request)))];
+        .handled(&WithQuery(|request, query| Box::pin(services(request, query))))];
 
-async fn services(request: &RequestContext) -> Result<Response, ApiError> {
+async fn services(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
         let kind = ItemKind { name: "service", items: |catalog| &catalog.instances, is_complete: has_all_configs };
-        return list_stream::start(request, view, kind);
+        return list_stream::start(request, query, view, kind);
     }
     let Catalog { view, instances, .. } = request.catalog()?;
     let total = instances.len() as u64;
-    let (services, next) = page_of(instances.into_iter().collect(), request.query.after_name.as_deref(), request.query.limit);
-    let mut former = if request.query.after_name.is_none() { request.app.event_history.member_history.former() } else { Vec::new() };
+    let (services, next) = page_of(instances.into_iter().collect(), query.after.as_deref(), query.limit);
+    let mut former = if query.after.is_none() { request.app.event_history.member_history.former() } else { Vec::new() };
     former.retain(|former| view.cluster_state.members().values().all(|member| member.name.as_str() != former.host));
     let body = ServicePage { services, former, total, complete: has_all_configs(&view), next };
     request.respond(&view, &body)

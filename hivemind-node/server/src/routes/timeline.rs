@@ -16,8 +16,10 @@ use super::access::right_of;
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::handler::WithQuery;
 use crate::operation::{Expert, Operation, Route};
-use crate::parameter::{AFTER_NAME, HOST, KIND, LIMIT, PREFIX, SERVICE, SINCE, UNTIL};
+use crate::query::route_query;
+use crate::read_start::Start;
 use crate::request_context::RequestContext;
 use crate::{forwarding, response};
 
@@ -29,10 +31,10 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) const ROUTES: &[Route] =
     &[Operation::read_records::<Timeline>("/api/v1/timeline", "getTimeline", "What has changed, the newest first")
-        .parameters(&[HOST, SERVICE, PREFIX, KIND, SINCE, UNTIL, AFTER_NAME, LIMIT])
+        .parameters(&[])
         .stream("The first page as an event `page`, then new entries as events `entry`. An event `gap` reports that some were left out.")
         .expert(Expert::KeepsJournal)
-        .handled_by(|request| Box::pin(timeline(request)))];
+        .handled(&WithQuery(|request, query| Box::pin(timeline(request, query))))];
 
 /// Where the new entries of a journal come from.
 enum Source {
@@ -54,12 +56,43 @@ impl Source {
     }
 }
 
-async fn timeline(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, query, now) = (request.view()?, &request.query, request.app.handle.wall_time());
-    let until_ms = query.until.map(|until| until.time_ms(now));
-    let since_ms = query.since.map_or(until_ms.unwrap_or(now.0).saturating_sub(DEFAULT_SPAN_MS), |since| since.time_ms(now));
-    let (key, after) = (query.records.prefix.clone(), query.after_name.clone());
-    let selection = Selection { key, since_ms, until_ms, after, limit: query.limit, ..query.timeline.clone() };
+route_query! {
+    struct TimelineQuery {
+        host: String = HOST,
+        service: String = SERVICE,
+        prefix: String = PREFIX,
+        kind: String = KIND,
+        since: Option<Start> = SINCE,
+        until: Option<Start> = UNTIL,
+        after: Option<String> = AFTER_NAME,
+        limit: usize = LIMIT,
+    }
+}
+
+impl TimelineQuery {
+    fn selection(&self, now: Timestamp) -> Selection {
+        let until_ms = self.until.map(|until| until.time_ms(now));
+        let since_ms = match self.since {
+            Some(since) => since.time_ms(now),
+            None => until_ms.unwrap_or(now.0).saturating_sub(DEFAULT_SPAN_MS),
+        };
+        Selection {
+            host: self.host.clone(),
+            service: self.service.clone(),
+            key: self.prefix.clone(),
+            kind: self.kind.clone(),
+            since_ms,
+            until_ms,
+            after: self.after.clone(),
+            limit: self.limit,
+        }
+    }
+}
+
+async fn timeline(request: &RequestContext, query: &TimelineQuery) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let now = request.app.handle.wall_time();
+    let selection = query.selection(now);
     let (mut page, source) = journal_page(request, &selection, now).await?;
     let credential = request.credential.as_ref().map(|credential| credential.secret.to_string());
     // Another member must not get the records that this one may read.

@@ -39,7 +39,7 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     request.require_feature(TIMING, "setting the times")?;
     let timing = body.applied_to(current(request).await?);
     timing.check().map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
-    if request.query.dry_run {
+    if request.options.dry_run {
         return request.respond(&view, &ChangedTiming::new(timing, ActionOutcome::DryRun, view.cluster_state.position().to_string()));
     }
     let position =

@@ -87,7 +87,7 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
     let grants = grants.map_or(Ok(Grants::on_everything(Right::Read)), |grants| parse_grants(&grants))?;
     let permissions = NodePermissions { roles: kinds(&roles)?.into_iter().map(permissions).collect(), voter, grants };
     let spec = JoinTokenRequest { label: Label::new(&label).map_err(bad_body)?, permissions, ttl: Duration::from_secs(ttl_s), uses };
-    if request.query.dry_run {
+    if request.options.dry_run {
         check_token(&spec.permissions, spec.ttl, spec.uses).map_err(|refusal| refusal_error(request, &refusal))?;
         return dry_run_result(request).await;
     }
@@ -122,7 +122,7 @@ async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
     let invalid_id = || ApiError::new(ApiErrorKind::NotFound, "a token id has 64 hexadecimal digits; get it from the list of tokens");
     let id = data_encoding::HEXLOWER.decode(text.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
     let id = PublicKey(id.ok_or_else(invalid_id)?);
-    if request.query.dry_run {
+    if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         let tokens = known_tokens(request, &view).await?;
         if tokens.iter().all(|token| token.id != id) {

@@ -70,7 +70,7 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {
     let body: TransferBody = request.body()?;
-    if request.query.dry_run {
+    if request.options.dry_run {
         // A dry run checks the latest committed state. Without a quorum, the transfer itself would fail too.
         request.wait_for_quorum().await?;
     }
@@ -82,7 +82,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
         outcome,
         position: position.to_string(),
     };
-    if request.query.dry_run {
+    if request.options.dry_run {
         match target {
             Some(target) if !view.cluster_state.is_voter(target) => {
                 return Err(refusal_error(request, &Refusal::NotVoting { node: target }));

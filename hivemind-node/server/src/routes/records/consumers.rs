@@ -203,7 +203,7 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let (stream, name) = changeable_consumer(request)?;
     let mut reader = ConsumerReader::new(region.client.clone(), stream, name, &id);
     // A fetch is a change of the region. A request that only waits for records asks for them first.
-    let mut must_fetch = request.query.records.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
+    let mut must_fetch = request.options.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
     // The records that an earlier attempt has got are not ready any more.
     must_fetch |= request.retry.is_some();
     for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {
@@ -221,7 +221,7 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
                 break (delivered, has_gap);
             }
             // That attempt may have waited, and fetched again.
-            if region.client.was_repeated() && !request.query.records.wait.is_zero() {
+            if region.client.was_repeated() && !request.options.wait.is_zero() {
                 continue;
             }
         }

@@ -8,16 +8,16 @@ use axum::response::Response;
 use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
 use hivemind_client::later::{LaterAnswer, LaterQuery, PROTECTED};
 use hivemind_client::{ClientError, Consistency, Records};
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionQuery, Revision, Subject};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
 use tokio::time::Instant;
 
+use super::queries::{KeysQuery, TableQuery};
 use super::{KEY_PATTERN, RegionAccess, Waiting, api_error, bad_path, entity_tag, record_json, record_stream};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
-use crate::parameter::{
-    AFTER_KEY, AFTER_REVISION, AT_REVISION, FILTER, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter, RECORD_CONSISTENCY,
-    REGION, Rule, TABLE, TTL, WAIT,
-};
+use crate::parameter::{AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT};
+use crate::query::route_query;
 use crate::record_reads::{bytes_of, key_of};
 use crate::request_context::{RequestContext, weight};
 use crate::response;
@@ -34,34 +34,61 @@ pub(super) const KEY: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<Permitted<KeyPage>>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values").parameters(&[REGION, TABLE, PREFIX, FILTER, AFTER_KEY, AT_REVISION, LIMIT, RECORD_CONSISTENCY]).stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. `Last-Event-ID` resumes the stream; \
-             if changes are missing, it begins with `gap` and all keys.").handled_by(|request| Box::pin(keys(request))),
-    Operation::read_records::<Permitted<model::KeyNames>>("/api/v1/folder", "listFolder", "The keys and folders that start with a text, without values")
-        .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, LIMIT, RECORD_CONSISTENCY])
-        .handled_by(|request| Box::pin(folder(request))),
-    Operation::write_records::<Permitted<DeletedKeys>>(Method::Delete, "/api/v1/kv", "deleteKeys", "Delete up to 1,000 keys at once. `prefix` or `filter` is required").parameters(&[REGION, TABLE, PREFIX, FILTER]).handled_by(|request| Box::pin(delete_keys(request))),
-    Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision").path_parameters(&[KEY]).parameters(&[REGION, TABLE, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION]).response(ResponseBody::Content).handled_by(|request| Box::pin(key(request))),
-    Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, TTL, IF_MATCH, IF_NONE_MATCH]).body(RequestBody::Content).answers_from_results().handled_by(|request| Box::pin(put_key(request))),
-    Operation::write_records::<Written>(Method::Delete, "/api/v1/kv/{*key}", "deleteKey", "Delete a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, IF_MATCH]).answers_from_results().handled_by(|request| Box::pin(delete_key(request))),
+    Operation::read_records::<Permitted<KeyPage>>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values")
+        .stream(
+            "All keys as events `record`, then `synced`, then changes as events `record` and `removed`. \
+             `Last-Event-ID` resumes the stream; if changes are missing, it begins with `gap` and all keys.",
+        )
+        .handled(&WithQuery(|request, query| Box::pin(keys(request, query)))),
+    Operation::read_records::<Permitted<model::KeyNames>>(
+        "/api/v1/folder",
+        "listFolder",
+        "The keys and folders that start with a text, without values",
+    )
+    .handled(&WithQuery(|request, query| Box::pin(folder(request, query)))),
+    Operation::write_records::<Permitted<DeletedKeys>>(
+        Method::Delete,
+        "/api/v1/kv",
+        "deleteKeys",
+        "Delete up to 1,000 keys at once. `prefix` or `filter` is required",
+    )
+    .handled(&WithQuery(|request, query| Box::pin(delete_keys(request, query)))),
+    Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision")
+        .path_parameters(&[KEY])
+        .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION])
+        .response(ResponseBody::Content)
+        .handled(&WithQuery(|request, query| Box::pin(key(request, query)))),
+    Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key")
+        .path_parameters(&[KEY])
+        .parameters(&[REGION, IF_MATCH, IF_NONE_MATCH])
+        .body(RequestBody::Content)
+        .answers_from_results()
+        .handled(&WithQuery(|request, query| Box::pin(put_key(request, query)))),
+    Operation::write_records::<Written>(Method::Delete, "/api/v1/kv/{*key}", "deleteKey", "Delete a key")
+        .path_parameters(&[KEY])
+        .parameters(&[REGION, IF_MATCH])
+        .answers_from_results()
+        .handled(&WithQuery(|request, query| Box::pin(delete_key(request, query)))),
 ];
 
-async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
+async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
-        return record_stream::start_table(request).await;
+        return record_stream::start_table(request, query).await;
     }
     let region = RegionAccess::new(request);
-    let query = selected_keys(request, request.query.records.after_key.clone(), request.query.limit);
+    let selected = SelectedKeys { table: &query.table, prefix: &query.prefix, filter: &query.filter };
+    let read = selected.page(query.after.clone(), query.limit);
     let page = async {
-        let page = match request.query.records.revision {
-            Some(revision) => keys_at(&region, query, revision).await,
-            None => region.records(&query).await,
+        let page = match query.revision {
+            Some(revision) => keys_at(&region, read, revision).await,
+            None => region.records(&read).await,
         }?;
         // The page counts while the other query is on its way, and is converted only if there is room.
         request.reserve(bytes_of(&page))?;
         Ok::<_, ApiError>(page)
     };
-    let (page, left_out) = tokio::join!(page, region.left_out());
+    let (page, left_out) = tokio::join!(page, region.left_out(&query.table, selected.common_prefix()));
     let page = page?;
     let next = page.records.last().filter(|_| page.has_more).map(|last| last.subject.to_string());
     let envelope = Permitted::new(KeyPage { records: Vec::new(), revision: page.through.0, next }, left_out?);
@@ -69,24 +96,48 @@ async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(response::with_view_headers(&request.app, &view, response::text("application/json", json)))
 }
 
-async fn folder(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, parameters) = (request.view()?, RegionAccess::new(request), &request.query.records);
+route_query! {
+    struct FolderQuery {
+        table: StreamName = TABLE,
+        prefix: String = PREFIX,
+        after: Option<Subject> = AFTER_KEY,
+        limit: usize = LIMIT,
+    }
+}
+
+async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let region = RegionAccess::new(request);
     region.require_feature("a list of folders")?;
-    let (stream, prefix) = (parameters.table.clone(), parameters.prefix.clone());
-    let after = parameters.after_key.as_ref().map(ToString::to_string).unwrap_or_default();
-    match region.ask_later(&LaterQuery::Folder { stream, prefix, after, limit: request.query.limit as u32 }).await? {
+    let stream = query.table.clone();
+    let prefix = query.prefix.clone();
+    let after = query.after.as_ref().map(ToString::to_string).unwrap_or_default();
+    match region.ask_later(&LaterQuery::Folder { stream, prefix, after, limit: query.limit as u32 }).await? {
         LaterAnswer::Folder(folder) => {
             let names = model::KeyNames { names: folder.names, next: folder.next };
-            request.respond(&view, &Permitted::new(names, region.left_out().await?))
+            request.respond(&view, &Permitted::new(names, region.left_out(&query.table, &query.prefix).await?))
         }
         _ => Err(api_error(ClientError::Unsupported)),
     }
 }
 
-fn selected_keys(request: &RequestContext, after: Option<Subject>, limit: usize) -> RegionQuery {
-    let parameters = &request.query.records;
-    let (stream, filter, prefix) = (parameters.table.clone(), parameters.filter.clone(), parameters.prefix.clone());
-    RegionQuery::Newest { stream, filter, prefix, after, limit: u32::try_from(limit).unwrap_or(u32::MAX) }
+/// The keys of a table that have a prefix and match a filter.
+struct SelectedKeys<'a> {
+    table: &'a StreamName,
+    prefix: &'a str,
+    filter: &'a SubjectFilter,
+}
+
+impl SelectedKeys<'_> {
+    fn page(&self, after: Option<Subject>, limit: usize) -> RegionQuery {
+        let limit = u32::try_from(limit).unwrap_or(u32::MAX);
+        RegionQuery::Newest { stream: self.table.clone(), filter: self.filter.clone(), prefix: self.prefix.to_owned(), after, limit }
+    }
+
+    /// A text with which all these keys start.
+    fn common_prefix(&self) -> &str {
+        if self.prefix.is_empty() { self.filter.prefix('/') } else { self.prefix }
+    }
 }
 
 /// A page of the table as it was at a revision.
@@ -122,28 +173,38 @@ async fn ask_at(region: &RegionAccess<'_>, mut query: RegionQuery, revision: Rev
     }
 }
 
-async fn delete_keys(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct DeleteKeysQuery {
+        table: StreamName = TABLE,
+        prefix: String = PREFIX,
+        filter: Option<SubjectFilter> = EXPLICIT_FILTER,
+    }
+}
+
+async fn delete_keys(request: &RequestContext, query: &DeleteKeysQuery) -> Result<Response, ApiError> {
     let (view, region) = (request.view()?, RegionAccess::new(request));
-    if !request.query.records.has_selection {
+    if query.prefix.is_empty() && query.filter.is_none() {
         return Err(ApiError::new(ApiErrorKind::BadQuery, "say which keys to delete: `prefix=settings/`, or `filter=>` for all"));
     }
+    let filter = query.filter.clone().unwrap_or_else(SubjectFilter::all);
+    let selected = SelectedKeys { table: &query.table, prefix: &query.prefix, filter: &filter };
     let mut keys = Vec::new();
     let mut after = None;
     let mut more = true;
     // With large values, a page has only a few keys.
     while more && keys.len() < MAX_DELETED {
-        let page = region.records(&selected_keys(request, after, MAX_DELETED - keys.len())).await?;
+        let page = region.records(&selected.page(after, MAX_DELETED - keys.len())).await?;
         after = page.records.last().map(|last| last.subject.clone());
         let without_marks = page.records.iter().filter(|record| !record.subject.as_str().starts_with(PROTECTED));
         keys.extend(without_marks.map(|record| (record.subject.clone(), record.revision)));
         more = page.has_more;
     }
-    let left_out = region.left_out().await?;
+    let left_out = region.left_out(&query.table, selected.common_prefix()).await?;
     let mut deleted = DeletedKeys::new(0, more);
     // An earlier attempt may have deleted the keys. Then the region has its result.
     if !keys.is_empty() || request.retry.is_some() {
         let deletions = keys.iter().map(|(key, _)| NewRecord::deletion(key.clone())).collect();
-        match region.write_as(&request.query.records.table, deletions, None).await {
+        match region.write_as(&query.table, deletions, None).await {
             Ok(written) if region.client.was_repeated() => {
                 deleted = DeletedKeys::new(written.count.into(), more || keys.iter().any(|(_, revision)| *revision < written.first));
             }
@@ -157,8 +218,8 @@ async fn delete_keys(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 /// A log would accept a key as a subject, but not keep it.
-async fn refuse_log(request: &RequestContext) -> Result<(), ApiError> {
-    let (region, table) = (&request.query.records.region, &request.query.records.table);
+async fn refuse_log(request: &RequestContext, table: &StreamName) -> Result<(), ApiError> {
+    let region = &request.options.region;
     let known = || request.app.known_tables.lock().unwrap_or_else(PoisonError::into_inner);
     let is_recent = |seen: &Instant| seen.elapsed() < KNOWN_TABLE_TIME;
     if table.as_str() == DEFAULT_TABLE || known().get(&(region.clone(), table.clone())).is_some_and(is_recent) {
@@ -180,12 +241,12 @@ fn subject(request: &RequestContext) -> Result<Subject, ApiError> {
     Subject::new(request.path_parameter(0)).map_err(bad_path)
 }
 
-async fn key(request: &RequestContext) -> Result<Response, ApiError> {
+async fn key(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let key = subject(request)?;
     let region = RegionAccess::new(request);
-    let waiting = Waiting::for_key(&region, &request.query.records.table, &key).await?;
-    let found = region.key(&request.query.records.table, &key, &waiting).await?;
+    let waiting = Waiting::for_key(&region, &query.table, &key).await?;
+    let found = region.key(&query.table, &key, &waiting).await?;
     match found {
         Some(record) => {
             let response = response::with_view_headers(&request.app, &view, respond(request, &record)?);
@@ -211,21 +272,28 @@ fn respond(request: &RequestContext, record: &Record) -> Result<Response, ApiErr
     Ok(response)
 }
 
-async fn put_key(request: &RequestContext) -> Result<Response, ApiError> {
-    refuse_log(request).await?;
-    let lifetime_ms = request.query.records.lifetime_ms();
-    write(request, NewRecord { lifetime_ms, ..NewRecord::new(subject(request)?, request.body.clone().into()) }).await
+route_query! {
+    struct PutKeyQuery {
+        table: StreamName = TABLE,
+        lifetime_ms: Option<u64> = TTL_MS,
+    }
 }
 
-async fn delete_key(request: &RequestContext) -> Result<Response, ApiError> {
-    write(request, NewRecord::deletion(subject(request)?)).await
+async fn put_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Response, ApiError> {
+    refuse_log(request, &query.table).await?;
+    let lifetime_ms = query.lifetime_ms;
+    write(request, &query.table, NewRecord { lifetime_ms, ..NewRecord::new(subject(request)?, request.body.clone().into()) }).await
 }
 
-async fn write(request: &RequestContext, record: NewRecord) -> Result<Response, ApiError> {
+async fn delete_key(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
+    write(request, &query.table, NewRecord::deletion(subject(request)?)).await
+}
+
+async fn write(request: &RequestContext, table: &StreamName, record: NewRecord) -> Result<Response, ApiError> {
     let view = request.view()?;
     let record = NewRecord { expected: request.expected, ..record };
     let subject = record.subject.clone();
-    let written = RegionAccess::new(request).write(&request.query.records.table, vec![record]).await?;
+    let written = RegionAccess::new(request).write(table, vec![record]).await?;
     let revision = written.ok_or_else(|| not_found(&subject))?;
     let mut response = request.respond(&view, &Written { revision: revision.0, count: 1 })?;
     response.headers_mut().insert(header::ETAG, entity_tag(revision));

@@ -4,6 +4,7 @@ pub(super) mod consumers;
 pub(super) mod keys;
 pub(super) mod protection;
 pub(super) mod purge;
+pub(super) mod queries;
 mod record_stream;
 pub(crate) mod retries;
 pub(super) mod salvage;
@@ -57,7 +58,7 @@ pub(super) struct RegionAccess<'a> {
 
 impl<'a> RegionAccess<'a> {
     pub(super) fn new(request: &'a RequestContext) -> Self {
-        let clients = request.slot.last_region.clients(&request.app.handle, request.query.records.region.as_str(), request.client);
+        let clients = request.slot.last_region.clients(&request.app.handle, request.options.region.as_str(), request.client);
         let client = match &request.credential {
             Some(credential) => clients.of_node.clone().with_credential(&credential.secret),
             None => clients.of_user.clone(),
@@ -77,7 +78,7 @@ impl<'a> RegionAccess<'a> {
 
     /// If no voter answers, the client gets what this host knows, unless it has asked for the latest data.
     pub(super) fn or_copies(self) -> Self {
-        RegionAccess { reads_copies: !self.request.query.records.must_be_latest, ..self }
+        RegionAccess { reads_copies: self.request.options.record_consistency != Some(Consistency::Latest), ..self }
     }
 
     /// For a command that is not a step of the request.
@@ -85,17 +86,16 @@ impl<'a> RegionAccess<'a> {
         RegionAccess { client: self.client.with_retry(None), ..self }
     }
 
-    /// What the client may not read of the keys that its query selects.
-    async fn left_out(&self) -> Result<LeftOut, ApiError> {
-        let selected = &self.request.query.records;
-        let prefix = if selected.prefix.is_empty() { selected.filter.prefix('/') } else { &selected.prefix };
+    /// What the client may not read of the keys that start with `prefix`.
+    async fn left_out(&self, table: &StreamName, prefix: &str) -> Result<LeftOut, ApiError> {
         let keys = KeyClient { node: &self.request.app.handle, region: self.client.clone() };
-        self.in_time(keys.left_out(&selected.table, prefix, self.consistency()), ClientError::Unavailable).await
+        self.in_time(keys.left_out(table, prefix, self.consistency()), ClientError::Unavailable).await
     }
 
     fn consistency(&self) -> Consistency {
+        let accepts_stale = self.request.options.record_consistency == Some(Consistency::Stale);
         // Once no voter has answered, further attempts would take too long.
-        let is_stale = self.request.query.records.is_stale || (self.reads_copies && self.request.stale_since.get().is_some());
+        let is_stale = accepts_stale || (self.reads_copies && self.request.stale_since.get().is_some());
         if is_stale { Consistency::Stale } else { Consistency::Latest }
     }
 
@@ -190,7 +190,7 @@ impl<'a> RegionAccess<'a> {
         let read = |consistency| self.page(query, consistency);
         let mut first = read(self.consistency()).await;
         // The client has seen more than this copy has. It gets older data only without a quorum, and the response says so.
-        let is_older = |records: &Records| records.through < self.request.query.records.after_revision && records.stale_since.is_none();
+        let is_older = |records: &Records| records.through < self.request.options.after_revision && records.stale_since.is_none();
         let is_behind =
             self.consistency() == Consistency::Stale && self.request.stale_since.get().is_none() && first.as_ref().is_ok_and(is_older);
         if is_behind {
@@ -220,7 +220,7 @@ impl<'a> RegionAccess<'a> {
 
     /// The newest record of a key. If the client waits, this is the first one that it does not have yet, or `None` if it was deleted meanwhile.
     pub(super) async fn key(&self, stream: &StreamName, key: &Subject, waiting: &Waiting) -> Result<Option<Arc<Record>>, ApiError> {
-        let known = self.request.query.records.after_revision;
+        let known = self.request.options.after_revision;
         let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
         loop {
             let query =

@@ -13,10 +13,11 @@ use hivemind_core::wire::access::Right;
 use tokio::time::Instant;
 
 use super::keys::KEY;
+use super::queries::TableQuery;
 use super::{RegionAccess, bad_path};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{REGION, TABLE};
 use crate::request_context::RequestContext;
 use crate::routes::region_recovery::{all_copies, to_model};
 
@@ -27,15 +28,14 @@ pub(crate) const ROUTES: &[Route] =
     &[Operation::write_records::<PurgedKey>(Method::Post, "/api/v1/purge/{*key}", "purgeKey", "Delete a key, and erase all its values")
         .right(Right::Admin)
         .path_parameters(&[KEY])
-        .parameters(&[REGION, TABLE])
-        .handled_by(|request| Box::pin(purge(request)))];
+        .handled(&WithQuery(|request, query| Box::pin(purge(request, query))))];
 
-async fn purge(request: &RequestContext) -> Result<Response, ApiError> {
+async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let region = RegionAccess::new(request);
     region.require_records_3("a purge")?;
     let command = LaterCommand::Purge {
-        stream: request.query.records.table.clone(),
+        stream: query.table.clone(),
         key: Subject::key(request.path_parameter(0)).map_err(bad_path)?,
         author: Arc::clone(region.client.author()),
     };
@@ -61,7 +61,7 @@ async fn add_copies(request: &RequestContext, view: &View, purged: &mut PurgedKe
     let (hosts, silent) = all_copies(request, view).await.map_err(|error| {
         ApiError::new(ApiErrorKind::OutcomeUnknown, format!("the key is purged, but the set-aside copies are unknown: {}", error.detail))
     })?;
-    let region = request.query.records.region.as_str();
+    let region = request.options.region.as_str();
     let copies = hosts.iter().flat_map(|host| host.copies.iter().map(|copy| to_model(&host.host, copy)));
     // A copy without a name may be of this region.
     purged.set_aside_copies = copies.filter(|copy| copy.set_aside && copy.region.as_deref().is_none_or(|name| name == region)).collect();

@@ -12,6 +12,7 @@ use hivemind_runtime::NodeHandle;
 use serde_json::json;
 use tokio::time::sleep;
 
+use super::queries::{KeysQuery, RecordsQuery};
 use super::{RegionAccess, Selection, gap, record_json};
 use crate::api_error::ApiError;
 use crate::conversions::rfc3339;
@@ -37,32 +38,31 @@ fn last_event_id(request: &RequestContext) -> Result<Option<Revision>, ApiError>
 }
 
 /// Streams all keys of a table, and then their changes.
-pub(super) async fn start_table(request: &RequestContext) -> Result<Response, ApiError> {
-    if request.query.records.revision.is_some() {
+pub(super) async fn start_table(request: &RequestContext, query: &KeysQuery) -> Result<Response, ApiError> {
+    if query.revision.is_some() {
         return Err(ApiError::new(
             ApiErrorKind::BadQuery,
             "an event stream has no `revision`; it continues after the header `Last-Event-ID`",
         ));
     }
-    let prefix = &request.query.records.prefix;
+    let prefix = &query.prefix;
     // Without the part after the last slash, which may be incomplete.
     let parts =
         prefix.rsplit_once('/').filter(|(parts, _)| Subject::key(&format!("{parts}/x")).is_ok()).map(|(parts, _)| format!("{parts}/>"));
-    let wanted = &request.query.records.filter;
+    let wanted = &query.filter;
     let filter = parts.and_then(|filter| SubjectFilter::new(&filter).ok()).filter(|_| *wanted == SubjectFilter::all());
     let filter = filter.unwrap_or_else(|| wanted.clone());
-    let selection = Selection { stream: request.query.records.table.clone(), filter, limit: BATCH_SIZE };
+    let selection = Selection { stream: query.table.clone(), filter, limit: BATCH_SIZE };
     // The events of the list have the id 0, because a client cannot resume a part of the list.
     let resumed_from = last_event_id(request)?;
     let from = resumed_from.filter(|revision| *revision > Revision(0));
-    start(request, selection, from.map_or(ReadStart::Newest, ReadStart::After), resumed_from, Some(prefix.clone())).await
+    start(request, selection, from.map_or(ReadStart::Newest, ReadStart::After), resumed_from, Some(query)).await
 }
 
 /// Streams the records of a stream.
-pub(super) async fn start_log(request: &RequestContext, stream: StreamName) -> Result<Response, ApiError> {
-    let parameters = &request.query.records;
-    let selection = Selection { stream, filter: parameters.filter.clone(), limit: BATCH_SIZE };
-    let from = last_event_id(request)?.map(|id| Start::Position(ReadStart::After(id))).or(parameters.from);
+pub(super) async fn start_log(request: &RequestContext, query: &RecordsQuery, stream: StreamName) -> Result<Response, ApiError> {
+    let selection = Selection { stream, filter: query.filter.clone(), limit: BATCH_SIZE };
+    let from = last_event_id(request)?.map(|id| Start::Position(ReadStart::After(id))).or(query.from);
     let from = RegionAccess::new(request).position(&selection.stream, from.unwrap_or(Start::Position(ReadStart::Newest))).await?;
     let resumed_from = match from {
         ReadStart::After(revision) => Some(revision),
@@ -76,16 +76,17 @@ async fn start(
     selection: Selection,
     from: ReadStart,
     resumed_from: Option<Revision>,
-    prefix: Option<String>,
+    keys: Option<&KeysQuery>,
 ) -> Result<Response, ApiError> {
     let view = request.view()?;
     let region = RegionAccess::new(request);
     // Answers invalid requests with an error, and finds the position of this response.
     let first = region.read_first(&selection, from).await?;
     request.reserve(memory_of(&first))?;
-    let needs_list = prefix.is_some() && from == ReadStart::Newest;
+    let needs_list = keys.is_some() && from == ReadStart::Newest;
     let (client, handle) = (region.client.clone(), request.app.handle.clone());
-    let after_key = request.query.records.after_key.clone();
+    let prefix = keys.map(|keys| keys.prefix.clone());
+    let after_key = keys.and_then(|keys| keys.after.clone());
     let reads = Arc::clone(&request.app.record_reads);
     let response = event_stream::start(request, |writer| {
         let follower = Follower { writer, client, handle, reads, selection, prefix, after_key, unsynced: None, is_stale: false };

@@ -21,7 +21,7 @@ use crate::app_state::AppState;
 use crate::authorization::AuthorizedCredential;
 use crate::client_addr::ClientAddr;
 use crate::conditions;
-use crate::operation::Route;
+use crate::operation::BoundRoute;
 use crate::region_clients::user_of;
 use crate::request_context::RequestContext;
 
@@ -94,14 +94,14 @@ pub(crate) fn identify(
 }
 
 /// Calls the handler of a request, unless the region has its answer.
-pub(crate) async fn call(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
+pub(crate) async fn call(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
     match request.retry.clone().filter(|_| !route.operation.answers_from_results) {
         Some(retry) => Box::pin(call_once(route, request, retry.key())).await,
         None => conditions::call(route, request).await,
     }
 }
 
-async fn call_once(route: &Route, request: &mut RequestContext, key: &RequestKey) -> Result<Response, ApiError> {
+async fn call_once(route: &BoundRoute, request: &mut RequestContext, key: &RequestKey) -> Result<Response, ApiError> {
     if let Some(first) = first_answer(request, key).await? {
         return first;
     }

@@ -74,7 +74,7 @@ async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
     let region = region_of(request)?;
     let is_named = |loss: &StreamLoss| loss.stream == stream.as_str() && loss.revisions == body.revisions;
     let Some(loss) = lost_streams(&region).await?.into_iter().find(is_named) else {
-        let name = &request.query.records.region;
+        let name = &request.options.region;
         let detail = format!("these are not the lost revisions of {stream}; `hivemind region salvage {name}` lists the present ones");
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     };

@@ -8,13 +8,16 @@ use hivemind_api::model::{
 };
 use hivemind_client::KeyClient;
 use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Transaction, Value};
-use hivemind_client::{ClientError, NodeSide as _, Revision, Subject};
+use hivemind_client::{ClientError, NodeSide as _, Revision, StreamName, Subject};
 use hivemind_core::wire::feature::SESSIONS;
 
+use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, record_json, retries};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{AFTER_KEY, AT_REVISION, PREFIX, Parameter, RECORD_CONSISTENCY, REGION, TABLE, TTL};
+use crate::parameter::Parameter;
+use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
@@ -22,12 +25,10 @@ const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.",
 
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read_records::<SessionList>("/api/v1/sessions", "listSessions", "The sessions of a region")
-        .parameters(&[REGION, AFTER_KEY, RECORD_CONSISTENCY])
-        .handled_by(|request| Box::pin(list(request))),
+        .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
     Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions", "createSession", "Create a session")
-        .parameters(&[REGION, TTL])
         .optional_json::<SessionBody>()
-        .handled_by(|request| Box::pin(create(request))),
+        .handled(&WithQuery(|request, query| Box::pin(create(request, query)))),
     Operation::read_records::<SessionInfo>("/api/v1/sessions/{session}", "getSession", "One session")
         .path_parameters(ID)
         .handled_by(|request| Box::pin(async { Ok(json(request, &find(request).await?.1)) })),
@@ -44,17 +45,15 @@ pub(crate) const ROUTES: &[Route] = &[
         "transact",
         "Read, check and write keys at once",
     )
-    .parameters(&[REGION, TABLE])
     .batch_json::<TransactionBody>()
     .answers_from_results()
-    .handled_by(|request| Box::pin(transact(request))),
+    .handled(&WithQuery(|request, query| Box::pin(transact(request, query)))),
     Operation::read_records::<Permitted<KeyEntries>>(
         "/api/v1/entries",
         "listEntries",
         "The keys of a table with their values and attributes",
     )
-    .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, AT_REVISION, RECORD_CONSISTENCY])
-    .handled_by(|request| Box::pin(entries(request))),
+    .handled(&WithQuery(|request, query| Box::pin(entries(request, query)))),
 ];
 
 fn clients(request: &RequestContext) -> Result<(KeyClient<'_>, RegionAccess<'_>), ApiError> {
@@ -72,8 +71,8 @@ fn json(request: &RequestContext, body: &impl serde::Serialize) -> Response {
 }
 
 async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, ApiError> {
-    let ((keys, region), after) = (clients(request)?, request.query.records.after_key.clone());
-    region.in_time(keys.entries(EntryQuery { after, ..query }, region.consistency()), ClientError::Unavailable).await
+    let (keys, region) = clients(request)?;
+    region.in_time(keys.entries(query, region.consistency()), ClientError::Unavailable).await
 }
 
 fn session_json(Entry { record, .. }: &Entry) -> SessionInfo {
@@ -82,14 +81,21 @@ fn session_json(Entry { record, .. }: &Entry) -> SessionInfo {
     SessionInfo { id: record.subject.to_string(), author: record.author.to_string(), ttl_ms: lifetime_ms, settings }
 }
 
-async fn list(request: &RequestContext) -> Result<Response, ApiError> {
-    let Entries { entries, next, .. } = read(request, KeyClient::session_query(None)).await?;
+route_query! {
+    struct SessionsQuery {
+        after: Option<Subject> = AFTER_KEY,
+    }
+}
+
+async fn list(request: &RequestContext, query: &SessionsQuery) -> Result<Response, ApiError> {
+    let sessions = EntryQuery { after: query.after.clone(), ..KeyClient::session_query(None) };
+    let Entries { entries, next, .. } = read(request, sessions).await?;
     Ok(json(request, &SessionList { sessions: entries.iter().map(session_json).collect(), next: next.map(|id| id.to_string()) }))
 }
 
-async fn create(request: &RequestContext) -> Result<Response, ApiError> {
+async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
     let ((keys, region), settings): (_, SessionBody) = (clients(request)?, request.body()?);
-    let ttl_ms = request.query.records.lifetime_ms();
+    let ttl_ms = query.lifetime_ms;
     let SessionBody { name, host, lock_delay_ms, delete_keys } = settings.clone();
     if name.chars().count() > 256 {
         return Err(bad_body("`name` has more than 256 characters"));
@@ -129,19 +135,27 @@ fn entry_json(Entry { record, attributes }: &Entry) -> KeyEntry {
     KeyEntry { record: record_json(record), attributes: KeyAttributes { created: attributes.created.0, flags: attributes.flags, session } }
 }
 
-async fn entries(request: &RequestContext) -> Result<Response, ApiError> {
-    let given = &request.query.records;
-    let query = EntryQuery {
-        table: given.table.clone(),
-        text: given.prefix.clone(),
+route_query! {
+    struct EntriesQuery {
+        table: StreamName = TABLE,
+        prefix: String = PREFIX,
+        after: Option<Subject> = AFTER_KEY,
+        revision: Option<Revision> = AT_REVISION,
+    }
+}
+
+async fn entries(request: &RequestContext, query: &EntriesQuery) -> Result<Response, ApiError> {
+    let selected = EntryQuery {
+        table: query.table.clone(),
+        text: query.prefix.clone(),
         is_prefix: true,
         with_values: true,
-        after: None,
-        at: given.revision,
+        after: query.after.clone(),
+        at: query.revision,
     };
-    let Entries { entries, through, next, .. } = read(request, query).await?;
+    let Entries { entries, through, next, .. } = read(request, selected).await?;
     let page = KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) };
-    Ok(json(request, &Permitted::new(page, RegionAccess::new(request).left_out().await?)))
+    Ok(json(request, &Permitted::new(page, RegionAccess::new(request).left_out(&query.table, &query.prefix).await?)))
 }
 
 fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) -> Result<(String, Step), Box<dyn std::error::Error>> {
@@ -172,15 +186,14 @@ fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) 
     Ok(Subject::key(&key).map(|_| (key, step))?)
 }
 
-async fn transact(request: &RequestContext) -> Result<Response, ApiError> {
+async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let ((keys, region), TransactionBody { steps }) = (clients(request)?, request.body()?);
     let failed = |kind, at: usize, reason: String| ApiError::new(kind, format!("step {} fails, so nothing was changed: {reason}", at + 1));
     let steps = steps
         .into_iter()
         .enumerate()
         .map(|(at, step)| step_of(step).map_err(|error| failed(ApiErrorKind::Conflict, at, error.to_string())));
-    let transaction =
-        Transaction { table: request.query.records.table.clone(), steps: steps.collect::<Result<_, _>>()?, returns_keys: true };
+    let transaction = Transaction { table: query.table.clone(), steps: steps.collect::<Result<_, _>>()?, returns_keys: true };
     let outcome = region.in_time(keys.transact(transaction, region.consistency()), ClientError::OutcomeUnknown).await?;
     if let Some((at, failure)) = outcome.failures.first() {
         return Err(failed(ApiErrorKind::Changed, usize::from(*at), failure.to_string()));

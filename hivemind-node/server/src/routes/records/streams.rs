@@ -12,12 +12,12 @@ use hivemind_core::regions::{
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 
+use super::queries::{LifetimeQuery, RecordsQuery};
 use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream, retries};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, Route};
-use crate::parameter::{
-    FILTER, FROM, IF_MATCH, IF_NONE_MATCH, LIMIT, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, TTL, WAIT,
-};
+use crate::parameter::{IF_MATCH, IF_NONE_MATCH, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, WAIT};
 use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
 
@@ -71,12 +71,12 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(rate(request))),
     Operation::read_records::<RecordPage>("/api/v1/streams/{stream}/records", "listRecords", "Records in the order of their revisions")
         .path_parameters(&[STREAM])
-        .parameters(&[REGION, FROM, FILTER, LIMIT, WAIT, RECORD_CONSISTENCY])
+        .parameters(&[REGION, WAIT, RECORD_CONSISTENCY])
         .stream(
             "Records as events `record`, by default only new ones. An event `gap` reports missing ones. Event ids are revisions; \
              `Last-Event-ID` resumes the stream.",
         )
-        .handled_by(|request| Box::pin(records(request))),
+        .handled(&WithQuery(|request, query| Box::pin(records(request, query)))),
     Operation::write_records::<Written>(
         Method::Post,
         "/api/v1/streams/{stream}/records",
@@ -89,10 +89,10 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(append_batch(request))),
     Operation::write_records::<Written>(Method::Post, "/api/v1/streams/{stream}/records/{*subject}", "appendRecord", "Write one record")
         .path_parameters(&[STREAM, SUBJECT])
-        .parameters(&[REGION, TTL, IF_MATCH, IF_NONE_MATCH])
+        .parameters(&[REGION, IF_MATCH, IF_NONE_MATCH])
         .body(RequestBody::Content)
         .answers_from_results()
-        .handled_by(|request| Box::pin(append_record(request))),
+        .handled(&WithQuery(|request, query| Box::pin(append_record(request, query)))),
 ];
 
 /// The stream in the path.
@@ -197,15 +197,14 @@ async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &kept)
 }
 
-async fn records(request: &RequestContext) -> Result<Response, ApiError> {
+async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, stream_name(request)?);
     if request.wants_stream() {
-        return record_stream::start_log(request, name).await;
+        return record_stream::start_log(request, query, name).await;
     }
     let region = RegionAccess::new(request);
-    let parameters = &request.query.records;
-    let selection = Selection { stream: name, filter: parameters.filter.clone(), limit: request.query.limit };
-    let from = region.position(&selection.stream, parameters.from.unwrap_or(Start::Position(ReadStart::Oldest))).await?;
+    let selection = Selection { stream: name, filter: query.filter.clone(), limit: query.limit };
+    let from = region.position(&selection.stream, query.from.unwrap_or(Start::Position(ReadStart::Oldest))).await?;
     // The first read checks the position, also for a client that does not wait. An unknown one is a gap.
     let waiting = Waiting::start(request, async { true }).await?;
     let mut page = region.read_first(&selection, from).await?;
@@ -225,9 +224,9 @@ async fn records(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &RecordPage { records, gap, next: page.through.0, more: page.has_more })
 }
 
-async fn append_record(request: &RequestContext) -> Result<Response, ApiError> {
+async fn append_record(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
     let subject = Subject::new(request.path_parameter(1)).map_err(bad_path)?;
-    let lifetime_ms = request.query.records.lifetime_ms();
+    let lifetime_ms = query.lifetime_ms;
     let expected = request.expected;
     write(request, vec![NewRecord { lifetime_ms, expected, ..NewRecord::new(subject, request.body.clone().into()) }]).await
 }

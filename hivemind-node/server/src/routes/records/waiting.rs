@@ -22,7 +22,7 @@ pub(crate) struct Waiting {
 impl Waiting {
     /// Begins the wait. `is_known` finds out whether the position of the client exists. It runs only if the client wants to wait.
     pub(crate) async fn start(request: &RequestContext, is_known: impl Future<Output = bool>) -> Result<Self, ApiError> {
-        let wait = request.query.records.wait;
+        let wait = request.options.wait;
         let mut waiting = Waiting { until: Instant::now() + wait, has_unknown_position: false };
         if !wait.is_zero() {
             request.slot.become_stream(&request.app, request.client)?;
@@ -34,7 +34,7 @@ impl Waiting {
 
     /// Begins a wait for the selected records, after the revision in the parameter `after`.
     pub(crate) async fn for_records(region: &RegionAccess<'_>, stream: &StreamName, filter: &SubjectFilter) -> Result<Self, ApiError> {
-        let known = region.request.query.records.after_revision;
+        let known = region.request.options.after_revision;
         let is_known = async {
             match region.in_time(region.client.has_reached(stream, filter, known), ClientError::Unavailable).await {
                 Ok(has_reached) => has_reached,

@@ -12,14 +12,16 @@ use super::{
     with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Route};
 use crate::request_context::{RequestContext, bad_body};
+use crate::routes::records::queries::LifetimeQuery;
 
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<BTreeMap<String, Application>>("/app", "listApplications", "The configurations of all applications, by their names")
         .handled_by(|request| Box::pin(applications(request))),
     write_entry::<Application>(Method::Post, "/app", "createApplication", "Set the configuration of the application that the body names")
-        .handled_by(|request| Box::pin(create_application(request))),
+        .handled(&WithQuery(|request, query| Box::pin(create_application(request, query)))),
     read_entry::<Application>(
         "/app/{application}",
         "getApplication",
@@ -29,7 +31,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(application(request))),
     write_entry::<Application>(Method::Put, "/app/{application}", "putApplication", "Set the configuration of an application")
         .path_parameters(&[APPLICATION])
-        .handled_by(|request| Box::pin(put_application(request))),
+        .handled(&WithQuery(|request, query| Box::pin(put_application(request, query)))),
     delete_entry("/app/{application}", "deleteApplication", "Delete the configuration of an application")
         .path_parameters(&[APPLICATION])
         .handled_by(|request| Box::pin(delete_application(request))),
@@ -45,7 +47,7 @@ async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
     let mut applications = JsonObject::default();
     for record in &list.records {
         let Some(path) = EntryPath::of(&record.subject) else { continue };
-        if let Some(application) = complete_answer(&registry, record, &path, &Master::AsSent) {
+        if let Some(application) = complete_answer(&registry, record, &path, &Master::AsSent, false) {
             applications.insert_object(path.name().as_str(), &application);
         }
     }
@@ -53,10 +55,10 @@ async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 /// The body has the name.
-async fn create_application(request: &RequestContext) -> Result<Response, ApiError> {
+async fn create_application(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
     let entry = sent_entry(request)?;
     let path = EntryPath::Application(EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?);
-    RegistryAccess::new(request).put(&path, entry).await
+    RegistryAccess::new(request).put(&path, entry, query.lifetime_ms).await
 }
 
 async fn application(request: &RequestContext) -> Result<Response, ApiError> {
@@ -66,8 +68,8 @@ async fn application(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(request.unless_known(with_subscriptions(request, &path.to_string(), respond(&object, record.revision))))
 }
 
-async fn put_application(request: &RequestContext) -> Result<Response, ApiError> {
-    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?).await
+async fn put_application(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
+    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?, query.lifetime_ms).await
 }
 
 async fn delete_application(request: &RequestContext) -> Result<Response, ApiError> {

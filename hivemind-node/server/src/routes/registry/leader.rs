@@ -9,13 +9,13 @@ use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision};
 
 use super::{RegistryAccess, SERVICE, delete_entry, holder, lease_key, name, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{IDEMPOTENCY_KEY, LEASE_TTL};
+use crate::parameter::IDEMPOTENCY_KEY;
+use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
-/// The lifetime of a lease if the client does not choose one.
-const DEFAULT_LIFETIME: Duration = Duration::from_secs(15);
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
 const MIN_LIFETIME: Duration = Duration::from_secs(1);
 /// The longest one. A holder that crashes blocks all others for this time.
@@ -27,10 +27,10 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(leader(request))),
     Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
         .path_parameters(&[SERVICE])
-        .parameters(&[LEASE_TTL])
+        .parameters(&[])
         .entry_json::<LeaseBody>()
         .answers_from_results()
-        .handled_by(|request| Box::pin(lead(request))),
+        .handled(&WithQuery(|request, query| Box::pin(lead(request, query)))),
     delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
         .path_parameters(&[SERVICE])
         .handled_by(|request| Box::pin(resign(request))),
@@ -56,12 +56,18 @@ async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(respond(&answer(&lease), lease.revision))
 }
 
+route_query! {
+    struct LeaseQuery {
+        lifetime: Duration = LEASE_TTL,
+    }
+}
+
 /// Acquires or renews the lease.
-async fn lead(request: &RequestContext) -> Result<Response, ApiError> {
+async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, ApiError> {
     let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
     let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
     let host = EntryName::new(&host).map_err(bad_body)?;
-    let lifetime = request.query.records.lifetime.unwrap_or(DEFAULT_LIFETIME).max(MIN_LIFETIME);
+    let lifetime = query.lifetime.max(MIN_LIFETIME);
     if lifetime > MAX_LIFETIME {
         return Err(ApiError::new(ApiErrorKind::BadQuery, "the `ttl` of a lease is at most 365 d; choose a shorter one, and renew it"));
     }

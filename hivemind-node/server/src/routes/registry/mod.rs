@@ -30,7 +30,7 @@ use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Method, Operation};
 use crate::origin_check::is_forwarded;
-use crate::parameter::{AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, TTL, WAIT};
+use crate::parameter::{AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, WAIT};
 use crate::request_context::{RequestContext, bad_body};
 use crate::{entity_tags, response};
 
@@ -54,7 +54,7 @@ const fn read_entry<T: JsonSchema>(path: &'static str, id: &'static str, summary
 /// A request that writes an entry, and returns it.
 const fn write_entry<T: JsonSchema>(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
     let write = Operation { creates: true, ..Operation::write_records::<T>(method, path, id, summary) };
-    write.parameters(&[TTL, IF_MATCH, IF_NONE_MATCH]).entry_json::<T>()
+    write.parameters(&[IF_MATCH, IF_NONE_MATCH]).entry_json::<T>()
 }
 
 const fn delete_entry(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
@@ -119,10 +119,10 @@ impl<'a> RegistryAccess<'a> {
     /// The records that a filter selects. If the client waits, there is a change that it does not have yet.
     async fn list(&self, filter: &str) -> Result<List, ApiError> {
         let filter = SubjectFilter::new(filter).map_err(bad_path)?;
-        let parameters = &self.request.query.records;
+        let options = &self.request.options;
         let waiting = Waiting::for_records(&self.region, &self.table, &filter).await?;
-        if !parameters.wait.is_zero() {
-            waiting.until_changed(&self.region, &self.table, &filter, parameters.after_revision).await;
+        if !options.wait.is_zero() {
+            waiting.until_changed(&self.region, &self.table, &filter, options.after_revision).await;
         }
         let mut list = List { records: Vec::new(), through: Revision(0) };
         let (mut after, mut bytes) = (None, 0);
@@ -203,7 +203,7 @@ impl<'a> RegistryAccess<'a> {
     }
 
     /// Writes an entry. Returns the response.
-    async fn put(&self, path: &EntryPath, entry: Entry) -> Result<Response, ApiError> {
+    async fn put(&self, path: &EntryPath, entry: Entry, lifetime_ms: Option<u64>) -> Result<Response, ApiError> {
         let member = self.member();
         entry.check(path, member.as_ref()).map_err(bad_body)?;
         let mut entry = self.check_claim(path, entry).await?;
@@ -216,7 +216,7 @@ impl<'a> RegistryAccess<'a> {
         }
         let record = NewRecord {
             expected: self.request.expected,
-            lifetime_ms: self.request.query.records.lifetime_ms(),
+            lifetime_ms,
             ..NewRecord::new(path.subject(), entry.clone().into_whole_body(member.as_ref()))
         };
         let mut attempts = 1;
@@ -335,7 +335,13 @@ fn answer(record: &Record, path: &EntryPath, master: &Master) -> Option<JsonObje
 }
 
 /// The object of a record in a list. `None` if the record was written as a key, and lacks fields that clients expect.
-fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPath, master: &Master) -> Option<JsonObject> {
+fn complete_answer(
+    access: &RegistryAccess<'_>,
+    record: &Record,
+    path: &EntryPath,
+    master: &Master,
+    shows_passwords: bool,
+) -> Option<JsonObject> {
     let (mut entry, is_master) = master.apply(Entry::of(record)?, path.name().as_str());
     entry.check_fields(path).ok()?;
     if matches!(path, EntryPath::Host { .. }) {
@@ -346,7 +352,7 @@ fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPat
             let address = view.as_ref().and_then(|view| view.member_by_name(&name)?.addresses.first().map(std::net::SocketAddr::ip));
             address.map_or_else(|| name.to_string(), |address| if address.is_ipv6() { format!("[{address}]") } else { address.to_string() })
         });
-        entry.prepare_for_list(host.as_deref(), access.request.query.shows_passwords);
+        entry.prepare_for_list(host.as_deref(), shows_passwords);
     }
     Some(entry.into_answer(Some(updated_at(record.time)), is_master))
 }

@@ -14,10 +14,13 @@ use super::{
     respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
+use crate::handler::WithQuery;
 use crate::operation::{Method, Route};
-use crate::parameter::{AFTER_REVISION, KNOWN_REVISION, PASSWORDS, Parameter, RECORD_CONSISTENCY, Rule, WAIT};
+use crate::parameter::{Parameter, Rule};
+use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
+use crate::routes::records::queries::LifetimeQuery;
 
 /// The maximum number of records that a region writes at once.
 const MAX_BATCH: usize = 1_000;
@@ -37,11 +40,10 @@ pub(crate) const ROUTES: &[Route] = &[
         "The hosts of a service, by their names. The header `Link` has the URL of its web-hooks",
     )
     .path_parameters(&[SERVICE])
-    .parameters(&[AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION, PASSWORDS])
-    .handled_by(|request| Box::pin(service(request))),
+    .handled(&WithQuery(|request, query| Box::pin(service(request, query)))),
     write_entry::<RegisteredHost>(Method::Post, "/srv/{registered}", "createHost", "Register the host that the body names")
         .path_parameters(&[SERVICE])
-        .handled_by(|request| Box::pin(create_host(request))),
+        .handled(&WithQuery(|request, query| Box::pin(create_host(request, query)))),
     delete_entry("/srv/{registered}", "deleteRegisteredService", "Remove all hosts of a service")
         .path_parameters(&[SERVICE])
         .handled_by(|request| Box::pin(delete_service(request))),
@@ -50,7 +52,7 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(host(request))),
     write_entry::<RegisteredHost>(Method::Put, "/srv/{registered}/{instance}", "putHost", "Register a host of a service")
         .path_parameters(&[SERVICE, HOST])
-        .handled_by(|request| Box::pin(put_host(request))),
+        .handled(&WithQuery(|request, query| Box::pin(put_host(request, query)))),
     delete_entry("/srv/{registered}/{instance}", "deleteHost", "Remove a host of a service")
         .path_parameters(&[SERVICE, HOST])
         .handled_by(|request| Box::pin(delete_host(request))),
@@ -75,7 +77,13 @@ async fn registered_services(request: &RequestContext) -> Result<Response, ApiEr
     Ok(request.unless_known(respond(&answer, list.through)))
 }
 
-async fn service(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct ServiceQuery {
+        shows_passwords: bool = PASSWORDS,
+    }
+}
+
+async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
     let registry = RegistryAccess::new(request);
     let list = registry.list(&format!("srv/{service}/*")).await?;
@@ -86,7 +94,7 @@ async fn service(request: &RequestContext) -> Result<Response, ApiError> {
     for record in &list.records {
         let Some(path) = EntryPath::of(&record.subject) else { continue };
         let name = path.name().as_str();
-        if let Some(host) = complete_answer(&registry, record, &path, &master) {
+        if let Some(host) = complete_answer(&registry, record, &path, &master, query.shows_passwords) {
             hosts.insert_object(name, &host);
         }
     }
@@ -96,11 +104,11 @@ async fn service(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 /// The body has the name of the host.
-async fn create_host(request: &RequestContext) -> Result<Response, ApiError> {
+async fn create_host(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
     let entry = sent_entry(request)?;
     let host = EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?;
     let path = EntryPath::Host { service: name(request, 0)?, host };
-    RegistryAccess::new(request).put(&path, entry).await
+    RegistryAccess::new(request).put(&path, entry, query.lifetime_ms).await
 }
 
 async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
@@ -153,8 +161,8 @@ async fn host(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(respond(&object, record.revision))
 }
 
-async fn put_host(request: &RequestContext) -> Result<Response, ApiError> {
-    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?).await
+async fn put_host(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
+    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?, query.lifetime_ms).await
 }
 
 async fn delete_host(request: &RequestContext) -> Result<Response, ApiError> {

@@ -22,7 +22,7 @@ use super::{
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::routes::records::api_error;
@@ -34,7 +34,7 @@ const HOOK: Parameter = Parameter::in_path("hook", "The id of a web-hook.", &[Ru
 
 /// A request that registers a web-hook or changes it.
 const fn write_hook(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    write_entry::<model::WebHook>(method, path, id, summary).parameters(&[IF_MATCH, IF_NONE_MATCH])
+    write_entry::<model::WebHook>(method, path, id, summary)
 }
 
 pub(crate) const ROUTES: &[Route] = &[

@@ -1,0 +1,41 @@
+//! The queries that several files for records use.
+
+use hivemind_core::regions::{Revision, StreamName, Subject, SubjectFilter};
+
+use crate::query::route_query;
+use crate::read_start::Start;
+
+route_query! {
+    /// The table of the keys that the path or the body names.
+    pub(super) struct TableQuery {
+        table: StreamName = TABLE,
+    }
+}
+
+route_query! {
+    /// The lifetime of what a request writes.
+    pub(crate) struct LifetimeQuery {
+        lifetime_ms: Option<u64> = TTL_MS,
+    }
+}
+
+route_query! {
+    /// A page or an event stream of keys.
+    pub(super) struct KeysQuery {
+        table: StreamName = TABLE,
+        prefix: String = PREFIX,
+        filter: SubjectFilter = FILTER,
+        after: Option<Subject> = AFTER_KEY,
+        revision: Option<Revision> = AT_REVISION,
+        limit: usize = LIMIT,
+    }
+}
+
+route_query! {
+    /// A page or an event stream of the records of a stream.
+    pub(super) struct RecordsQuery {
+        from: Option<Start> = FROM,
+        filter: SubjectFilter = FILTER,
+        limit: usize = LIMIT,
+    }
+}
