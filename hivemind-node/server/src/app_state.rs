@@ -1,4 +1,4 @@
-//! The state that all requests of an HTTP server share: node handle, settings, histories, counters and limits.
+//! The state that all requests of an HTTP server share: node handle, settings, history, counters and limits.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -12,6 +12,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_runtime::NodeHandle;
 use hivemind_services::catalog::SharedCatalog;
+use hivemind_services::history::History;
 use hivemind_services::timeline::Journal;
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_supervisor::TaskTracker;
@@ -23,7 +24,6 @@ use super::api_error::ApiError;
 use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::credential_uses::CredentialUses;
-use super::event_history::EventHistory;
 use super::last_key_page::LastKeyPage;
 use super::open_connections::{OpenConnection, OpenConnections};
 use super::origin_check::is_forwarded;
@@ -69,7 +69,7 @@ pub(super) struct AppState {
     pub(super) settings: HttpSettings,
     /// The names of this computer besides `localhost` and loopback addresses, as clients can write them in URLs.
     pub(super) own_hosts: Vec<String>,
-    pub(super) event_history: Arc<EventHistory>,
+    pub(super) history: Arc<History>,
     pub(super) counters: HttpCounters,
     pub(super) request_ids: RequestIdGenerator,
     pub(super) streams: StreamLimiter,
@@ -91,7 +91,6 @@ pub(super) struct AppState {
     /// `None` unless `hivemind-lite` runs the server.
     pub(super) lite: Option<Weak<dyn LiteNodes>>,
     pub(super) catalog: SharedCatalog,
-    pub(super) journal: Arc<Journal>,
     pub(super) credential_uses: Arc<CredentialUses>,
     /// The operator's certificate for HTTPS.
     pub(super) certificate_files: Option<CertificateFiles>,
@@ -162,6 +161,7 @@ impl AppState {
         handle: NodeHandle,
         settings: HttpSettings,
         web_hooks: WebHookDeliveries,
+        journal: Arc<Journal>,
         tasks: TaskTracker,
         shutdown: ShutdownSignal,
     ) -> Self {
@@ -171,16 +171,15 @@ impl AppState {
             IpAddr::V6(ip) => format!("[{ip}]"),
         });
         let own_hosts = settings.allowed_hosts.iter().cloned().chain(plaintext_hosts).collect();
-        let event_history = Arc::new(EventHistory::new(limits.event_history, handle.wall_time()));
+        let history = Arc::new(History::new(limits.event_history, handle.wall_time(), journal));
         let connections = Arc::new(OpenConnections::default());
         AppState {
             catalog: SharedCatalog::new(handle.clone()),
-            journal: Arc::default(),
             credential_uses: Arc::default(),
             certificate_files: None,
             lite: None,
             handle,
-            event_history,
+            history,
             counters: HttpCounters::default(),
             request_ids: RequestIdGenerator::new(),
             streams: StreamLimiter::new(limits.streams),

@@ -1,4 +1,4 @@
-//! Converts values of the node to those of the API, for several resources and for events.
+//! Converts values of the node to those of the API, for several resources.
 
 use axum::body::Bytes;
 use hivemind_api::model::MemberRef;

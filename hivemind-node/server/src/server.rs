@@ -10,9 +10,9 @@ use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
 use hivemind_net::create_socket;
 use hivemind_runtime::NodeHandle;
-use hivemind_services::revoked_services;
-use hivemind_services::timeline::{self, JOURNAL_FILE, Journal};
+use hivemind_services::timeline::{JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
+use hivemind_services::{history, revoked_services};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use hyper_util::service::TowerToHyperService;
 use socket2::Socket;
@@ -161,22 +161,18 @@ impl HttpListener {
     pub fn serve(self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> HttpServer {
         let (address, tasks) = (self.settings.listen, TaskTracker::new());
         let (stop, shutdown) = watch::channel(false);
-        let mut shutdown = ShutdownSignal(shutdown);
-        let mut app = AppState::new(handle.clone(), self.settings, web_hooks, tasks.clone(), shutdown.clone());
-        (app.has_former_names, app.daemon, app.lite, app.journal) = (self.has_former_names, self.daemon, self.lite, self.journal);
+        let mut app = AppState::new(handle.clone(), self.settings, web_hooks, self.journal, tasks.clone(), ShutdownSignal(shutdown));
+        app.has_former_names = self.has_former_names;
+        app.daemon = self.daemon;
+        app.lite = self.lite;
         app.credential_uses = self.credential_uses;
         app.certificate_files = self.certificate_files;
         let app = Arc::new(app);
         // It has supervisors.
         tasks.spawn(watch_uses_and_ends(Arc::clone(&app)));
-        let (recording, tunnels) = (Arc::clone(&app), handle.accept_tunnels());
-        let mut supervisor = handle.supervisor("records the history of events");
-        tasks.spawn(async move {
-            tokio::select! {
-                () = async { while supervisor.must_restart(record(&recording), handle.stopping()).await {} } => {}
-                () = shutdown.stopped() => {}
-            }
-        });
+        let tunnels = handle.accept_tunnels();
+        // It has a supervisor.
+        tasks.spawn(record_history(Arc::clone(&app)));
         // It has a supervisor.
         tasks.spawn(report_revoked_services(Arc::clone(&app)));
         let router = Api::Own(TowerToHyperService::new(router(Arc::clone(&app))));
@@ -239,11 +235,14 @@ async fn watch_uses_and_ends(app: Arc<AppState>) {
     use_reports::save(&app).await;
 }
 
-/// Fills the history of events and the journal, until the node stops.
-async fn record(app: &AppState) {
+/// Fills the history until the server stops.
+async fn record_history(app: Arc<AppState>) {
+    let mut shutdown = app.shutdown.clone();
+    let mut supervisor = app.handle.supervisor("records the history of events");
+    let record = || history::record(&app.handle, &app.catalog, &app.history);
     tokio::select! {
-        () = Arc::clone(&app.event_history).follow(app.handle.clone()) => {}
-        () = timeline::record(&app.handle, &app.catalog, &app.journal, app.event_history.copy_to(&app.journal)) => {}
+        () = async { while supervisor.must_restart(record(), app.handle.stopping()).await {} } => {}
+        () = shutdown.stopped() => {}
     }
 }
 

@@ -6,10 +6,10 @@ use hivemind_api::model::TimelineEntry;
 use hivemind_api::{DEFAULT_HTTP_PORT, DURATION_PATTERN, LIFETIME_PATTERN, START_PATTERN};
 use hivemind_core::duration_text;
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_services::history::Cursor;
 
 use super::text::{QueryText, because};
 use crate::api_error::ApiError;
-use crate::cursor::{self, Cursor};
 use crate::parameter::Rule::{Choices, DefaultText, MaxLength, Number, Pattern};
 use crate::parameter::{Parameter, REVISION_PATTERN, STREAM_PATTERN};
 use crate::read_start::{START_FORMS, Start, longest_number, parse_revision};
@@ -42,7 +42,7 @@ pub(crate) const AFTER_POSITION: Field<Option<Cursor>> = Field {
     parameter: Parameter::in_query(
         "after",
         "Return events after this position. Default: from the first one; in a stream, only new ones.",
-        &[Pattern(cursor::PATTERN)],
+        &[Pattern(Cursor::PATTERN)],
     ),
     parse: |text| position(text).map(Some),
     default: || None,

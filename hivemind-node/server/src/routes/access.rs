@@ -6,7 +6,7 @@ use hivemind_api::model::OwnAccess;
 use hivemind_client::NodeSide as _;
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
-use hivemind_services::timeline;
+use hivemind_services::history::AdminRequest;
 
 use super::records::RegionAccess;
 use crate::api_error::ApiError;
@@ -47,17 +47,18 @@ async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &body)
 }
 
-/// Writes the author of a change to the journal. The events of the log have no author.
+/// Adds a change and its author to the history.
 pub(crate) fn record_request(request: &RequestContext, operation: &Operation) {
     let mut values = request.path_parameters.iter();
     let parts =
         operation.path.split('/').skip(3).map(|part| if part.starts_with('{') { values.next().map_or(part, String::as_str) } else { part });
-    let text = format!("request: {} {}", format!("{:?}", operation.method).to_uppercase(), parts.collect::<Vec<_>>().join("/"));
-    let is_drain = operation.path.ends_with("/drain") || operation.path.ends_with("/resume");
-    let mut entry = timeline::entry(request.app.handle.wall_time(), if is_drain { "drain" } else { "cluster" }, text);
     let named =
         |parent: &str| operation.path.contains(parent).then(|| request.path_parameter(0).split(':').next().unwrap_or_default().to_owned());
-    (entry.host, entry.service) = (named("/members/").or_else(|| named("/voters/")), named("/services/"));
-    entry.author = Some(RegionAccess::new(request).client.author().to_string());
-    request.app.journal.add(entry);
+    let mut recorded = AdminRequest::default();
+    recorded.line = format!("{} {}", format!("{:?}", operation.method).to_uppercase(), parts.collect::<Vec<_>>().join("/"));
+    recorded.author = RegionAccess::new(request).client.author().to_string();
+    recorded.host = named("/members/").or_else(|| named("/voters/"));
+    recorded.service = named("/services/");
+    recorded.is_drain = operation.path.ends_with("/drain") || operation.path.ends_with("/resume");
+    request.app.history.add_request(request.app.handle.wall_time(), recorded);
 }

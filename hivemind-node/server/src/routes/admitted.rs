@@ -70,7 +70,7 @@ fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> A
     let member = view.cluster_state.member_by_key(&key);
     let last_seen_ms = match member.map(|member| state(view, member.node)) {
         Some(MemberState::Reachable) => request.app.handle.wall_time().0,
-        Some(_) => request.app.event_history.member_history.lost_at(enrolled.name.as_str()).unwrap_or(enrolled.last_seen.0),
+        Some(_) => request.app.history.lost_at(enrolled.name.as_str()).unwrap_or(enrolled.last_seen.0),
         None => enrolled.last_seen.0,
     };
     let NodePermissions { roles, voter, grants } = enrolled.permissions;

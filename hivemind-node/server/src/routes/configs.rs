@@ -11,13 +11,13 @@ use hivemind_core::view::View;
 use hivemind_core::wire::host_config::{Section, SignedConfig};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
+use hivemind_services::history::Cursor;
 use imbl::ordmap::DiffItem;
 
 use super::list_stream;
 use super::lists::{ListQuery, has_all_configs, page_of};
 use super::members::MEMBER_NAME;
 use crate::api_error::ApiError;
-use crate::cursor::Cursor;
 use crate::event_stream::{self, Closed, EventStreamWriter};
 use crate::handler::WithQuery;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};

@@ -7,11 +7,10 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, EventPage};
 use hivemind_core::ids::Index;
 use hivemind_runtime::NodeHandle;
+use hivemind_services::history::{Cursor, History};
 use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
-use crate::cursor::Cursor;
-use crate::event_history::EventHistory;
 use crate::event_stream::{self, Closed, EventStreamWriter};
 use crate::handler::WithQuery;
 use crate::operation::{Operation, Route};
@@ -45,7 +44,7 @@ async fn events(request: &RequestContext, query: &EventsQuery) -> Result<Respons
     request.view()?;
     // After a start, wait until the node has loaded the events on its disk.
     wait_for_history(request, Index(0)).await?;
-    if after.is_some_and(|after| app.event_history.is_behind(after)) {
+    if after.is_some_and(|after| app.history.is_behind(after)) {
         catch_up(request).await?;
     }
     let view = request.view()?;
@@ -59,10 +58,10 @@ async fn events(request: &RequestContext, query: &EventsQuery) -> Result<Respons
                 Cursor::of(&now)
             }
         };
-        let (event_history, handle) = (Arc::clone(&app.event_history), app.handle.clone());
-        event_stream::start(request, |writer| Box::pin(write_events(writer, event_history, handle, after)))?
+        let (history, handle) = (Arc::clone(&app.history), app.handle.clone());
+        event_stream::start(request, |writer| Box::pin(write_events(writer, history, handle, after)))?
     } else {
-        let page = app.event_history.after(after, query.limit);
+        let page = app.history.events_after(after, query.limit);
         let next = page.next.map(|next| next.to_string());
         response::json(&EventPage { events: page.events, gap: page.gap, next, more: page.more })
     };
@@ -77,7 +76,7 @@ async fn catch_up(request: &RequestContext) -> Result<(), ApiError> {
 }
 
 async fn wait_for_history(request: &RequestContext, index: Index) -> Result<(), ApiError> {
-    let reached = timeout_at(request.deadline, request.app.event_history.wait_for_index(index)).await;
+    let reached = timeout_at(request.deadline, request.app.history.wait_for_index(index)).await;
     reached.map_err(|_| {
         ApiError::new(ApiErrorKind::Unavailable, "this node does not have the latest events yet; try again, or ask another node")
             .retry_after(1)
@@ -91,20 +90,15 @@ pub(super) fn last_event_id(request: &RequestContext) -> Result<Option<Cursor>, 
     cursor.map(Some).map_err(|fault| ApiError::new(ApiErrorKind::BadRequest, format!("the header `Last-Event-ID` {fault}")))
 }
 
-async fn write_events(
-    mut writer: EventStreamWriter,
-    event_history: Arc<EventHistory>,
-    handle: NodeHandle,
-    after: Cursor,
-) -> Result<(), Closed> {
-    let mut changes = event_history.subscribe();
+async fn write_events(mut writer: EventStreamWriter, history: Arc<History>, handle: NodeHandle, after: Cursor) -> Result<(), Closed> {
+    let mut changes = history.subscribe_to_events();
     writer.send_position(&after.to_string()).await?;
     let mut after = Some(after);
     loop {
         changes.borrow_and_update();
-        let page = event_history.after(after, BATCH_SIZE);
-        if let Some((gap, until)) = page.gap.zip(page.gap_until) {
-            writer.send("gap", &until.to_string(), &gap).await?;
+        let page = history.events_after(after, BATCH_SIZE);
+        if let Some(gap) = &page.gap {
+            writer.send("gap", &gap.until, gap).await?;
         }
         for event in &page.events {
             writer.send("log", &event.position, event).await?;

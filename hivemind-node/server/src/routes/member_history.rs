@@ -24,8 +24,7 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
     let member = NodeName::new(name_or_id).ok().and_then(|name| view.cluster_state.member_by_name(&name));
     let member = member.or_else(|| view.cluster_state.members().values().find(|member| member.node.to_string() == name_or_id));
     let name = member.map_or(name_or_id, |member| member.name.as_str());
-    let store = &request.app.event_history.member_history;
-    let history = store.find(name);
+    let history = request.app.history.of_member(name);
     if member.is_none() && history.is_none() {
         let shown: String = name_or_id.chars().take(63).collect();
         let hint = if view.cluster_state.is_full() {
@@ -46,10 +45,10 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
         observed_by: machine.name.to_string(),
         is_leader: machine.leader == Some(machine.node),
         leader: machine.leader.map(|leader| member_ref(&view, leader)),
-        observed_since_ms: store.started().0,
+        observed_since_ms: request.app.history.started().0,
         problems: problems.into_iter().filter(is_about).collect(),
         discarded: history.discarded,
-        entries: history.entries.into(),
+        entries: history.entries,
     };
     request.respond(&view, &body)
 }

@@ -73,7 +73,7 @@ async fn member(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, now) = (request.view()?, request.app.handle.wall_time());
-    let mut failed = request.app.event_history.member_history.failed(Timestamp(now.0.saturating_sub(FAILED_MS)));
+    let mut failed = request.app.history.failed_hosts(Timestamp(now.0.saturating_sub(FAILED_MS)));
     // The history can be behind the view.
     failed.retain(|host| NodeName::new(&host.name).is_ok_and(|name| view.cluster_state.member_by_name(&name).is_none()));
     request.respond(&view, &FailedHosts { failed })

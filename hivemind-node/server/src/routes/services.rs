@@ -27,7 +27,7 @@ async fn services(request: &RequestContext, query: &ListQuery) -> Result<Respons
     let Catalog { view, instances, .. } = request.catalog()?;
     let total = instances.len() as u64;
     let (services, next) = page_of(instances.into_iter().collect(), query.after.as_deref(), query.limit);
-    let mut former = if query.after.is_none() { request.app.event_history.member_history.former() } else { Vec::new() };
+    let mut former = if query.after.is_none() { request.app.history.former_hosts() } else { Vec::new() };
     former.retain(|former| view.cluster_state.members().values().all(|member| member.name.as_str() != former.host));
     let body = ServicePage { services, former, total, complete: has_all_configs(&view), next };
     request.respond(&view, &body)

@@ -139,7 +139,7 @@ fn problems(html: &mut String, problems: &[MemberProblem]) -> fmt::Result {
 /// The last events, the newest first.
 fn events(html: &mut String, app: &AppState) -> fmt::Result {
     html.push_str("<h2>Last events</h2>\n<table>\n<tr><th>Time<th>Position<th>Event</tr>\n");
-    for event in app.event_history.last(MAX_EVENTS).iter().rev() {
+    for event in app.history.last_events(MAX_EVENTS).iter().rev() {
         let time = event.time_ms.map(|time| rfc3339(Timestamp(time))).unwrap_or_default();
         writeln!(html, "<tr><td>{time}<td>{}<td>{}</tr>", event.position, Escaped(describe_event(event)))?;
     }

@@ -121,7 +121,7 @@ async fn journal_page(request: &RequestContext, selection: &Selection, now: Time
     if let Ok(Some(found)) = timeout_at(request.deadline, of_other).await {
         return Ok(found);
     }
-    let journal = Arc::clone(&request.app.journal);
+    let journal = Arc::clone(request.app.history.journal());
     let seen = *journal.subscribe().borrow();
     let mut page = journal.page(selection, now);
     if !view.member(view.node).is_some_and(is_observer) && !matches!(selection.kind.as_str(), "key" | "registry" | "run") {

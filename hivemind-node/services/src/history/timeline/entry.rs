@@ -1,8 +1,10 @@
-//! Describes events of the cluster, and changes of services, for people.
+//! Describes occurrences for people.
 
 use hivemind_api::model::{Event, LeaveReason, LoggedEvent, MemberRef, ServiceInstance, ServiceStatus, TimelineEntry, VotingStatus};
 use hivemind_core::time::Timestamp;
 use ring::digest::{SHA256, digest};
+
+use crate::history::occurrence::{AdminRequest, Fact, Occurrence};
 
 /// The maximum size of the text of an entry, in bytes.
 const MAX_TEXT: usize = 400;
@@ -27,6 +29,42 @@ fn name(member: &MemberRef) -> &str {
 
 fn names(members: &[MemberRef]) -> String {
     members.iter().map(name).collect::<Vec<_>>().join(", ")
+}
+
+/// The entry of an occurrence, if the timeline shows it. `witness` is the name of the node that saw it.
+pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option<TimelineEntry> {
+    let time = occurrence.time;
+    let seen = |kind, text: &str| TimelineEntry { author: witness.map(str::to_owned), ..entry(time, kind, text.to_owned()) };
+    let seen_of = |member, text: &str| {
+        let host = name(member);
+        TimelineEntry { host: Some(host.to_owned()), ..seen("member", &format!("{host} {text}")) }
+    };
+    Some(match &occurrence.fact {
+        Fact::Committed { .. } => of_event(&occurrence.to_event()?)?,
+        Fact::Unreachable(member) => TimelineEntry { failure: true, ..seen_of(member, "does not answer") },
+        Fact::Reachable(member) => seen_of(member, "answers again"),
+        // The entry of a removal names the reporters, and each instance has an entry of its own.
+        Fact::FailureReported { .. } | Fact::ServicesLeft(_) => return None,
+        Fact::QuorumLost => TimelineEntry { failure: true, ..seen("election", "no quorum of the voters answers") },
+        Fact::QuorumRegained => seen("election", "the voters have a quorum again"),
+        Fact::Elected { leader, term } => {
+            let text = format!("{} was elected as the leader, in term {term}", leader.as_deref().unwrap_or("a voter"));
+            TimelineEntry { host: leader.clone(), ..entry(time, "election", text) }
+        }
+        Fact::InstanceChanged { old, new } => {
+            of_instance(time, old.as_ref().map(|old| &old.instance), new.as_ref().map(|new| &new.instance))?
+        }
+        Fact::ProblemFound { host, message } => {
+            TimelineEntry { failure: true, host: Some(host.clone()), author: Some(host.clone()), ..entry(time, "problem", message.clone()) }
+        }
+        Fact::ProblemSolved { host, message } => {
+            TimelineEntry { host: Some(host.clone()), ..entry(time, "problem", format!("solved: {message}")) }
+        }
+        Fact::Requested(AdminRequest { line, author, host, service, is_drain }) => {
+            let described = entry(time, if *is_drain { "drain" } else { "cluster" }, format!("request: {line}"));
+            TimelineEntry { host: host.clone(), service: service.clone(), author: Some(author.clone()), ..described }
+        }
+    })
 }
 
 /// `None` for the housekeeping of the protocol, and for the first events of a cluster, which have no time.
@@ -81,7 +119,7 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
 }
 
 /// `None` if nothing has changed that clients notice.
-pub(super) fn of_instance(time: Timestamp, old: Option<&ServiceInstance>, new: Option<&ServiceInstance>) -> Option<TimelineEntry> {
+fn of_instance(time: Timestamp, old: Option<&ServiceInstance>, new: Option<&ServiceInstance>) -> Option<TimelineEntry> {
     let instance = new.or(old)?;
     let (kind, failure, change) = match (old, new.map(|new| new.status)) {
         (_, None) => ("health", false, "is gone"),

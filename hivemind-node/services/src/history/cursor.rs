@@ -1,29 +1,31 @@
 //! A position in the event log as clients write it: epoch and index, such as `1.0-7`.
 
-use hivemind_core::ids::{Index, Position};
-
-/// The format as a regular expression.
-pub(super) const PATTERN: &str = r"^[0-9]{1,5}\.[0-9]{1,10}-[0-9]{1,19}$";
+use hivemind_core::ids::Position;
 
 /// The epoch's generation and number, and the index. Unlike [`Position`], it has no chain hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Cursor {
+pub struct Cursor {
     pub(super) generation: u32,
     pub(super) number: u64,
     pub(super) index: u64,
 }
 
 impl Cursor {
-    pub(super) fn of(position: &Position) -> Self {
+    /// The format as a regular expression.
+    pub const PATTERN: &str = r"^[0-9]{1,5}\.[0-9]{1,10}-[0-9]{1,19}$";
+
+    /// The cursor of a position.
+    pub fn of(position: &Position) -> Self {
         Cursor { generation: position.epoch.generation.into(), number: position.epoch.number.into(), index: position.index.0 }
     }
 
-    /// The cursor just before the event at `index`, in the epoch of `position`.
-    pub(super) fn before(position: &Position, index: Index) -> Self {
-        Cursor { index: index.0.saturating_sub(1), ..Cursor::of(position) }
+    /// The cursor just before this one, in the same epoch.
+    pub(super) fn previous(self) -> Self {
+        Cursor { index: self.index.saturating_sub(1), ..self }
     }
 
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    /// `None` unless the text matches [`Cursor::PATTERN`].
+    pub fn parse(text: &str) -> Option<Self> {
         let (epoch, index) = text.split_once('-')?;
         let (generation, number) = epoch.split_once('.')?;
         let number_of = |text: &str, max_digits: usize| {

@@ -9,9 +9,10 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::{AdmissionChange, CredentialChange};
 use hivemind_core::wire::certificate_authority::CaChange;
 use hivemind_core::wire::event;
+use hivemind_pki::Fingerprint;
 use hivemind_runtime::enroll::ca_certificate;
 
-use crate::conversions::{fingerprint, voting_status};
+use crate::catalog::voting_status;
 
 /// Names of new members that are kept until the next view has them.
 const MAX_NEW_MEMBERS: usize = 1024;
@@ -19,17 +20,31 @@ const MAX_NEW_MEMBERS: usize = 1024;
 const MAX_FAILED_MEMBERS: usize = 1024;
 
 /// The names of members, from the latest view and from later events.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct MemberNames {
-    pub(super) view: Option<Arc<View>>,
-    pub(super) new_members: BTreeMap<NodeId, NodeName>,
+    view: Arc<View>,
+    new_members: BTreeMap<NodeId, NodeName>,
     /// The last members that failed. A later event ends their sessions.
     failed_members: VecDeque<MemberRef>,
 }
 
 impl MemberNames {
+    pub(super) fn new(view: Arc<View>) -> Self {
+        MemberNames { view, new_members: BTreeMap::new(), failed_members: VecDeque::new() }
+    }
+
+    pub(super) fn view(&self) -> &View {
+        &self.view
+    }
+
+    /// Continues with a newer view, and returns the former one.
+    pub(super) fn replace_view(&mut self, view: Arc<View>) -> Arc<View> {
+        self.new_members.clear();
+        std::mem::replace(&mut self.view, view)
+    }
+
     pub(super) fn member_ref(&self, node: NodeId) -> MemberRef {
-        let member = self.view.as_ref().and_then(|view| view.cluster_state.member(node));
+        let member = self.view.member(node);
         let name = self.new_members.get(&node).or(member.map(|member| &member.name));
         MemberRef { id: node.to_string(), name: name.map(ToString::to_string) }
     }
@@ -115,7 +130,8 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
         }
         event::Event::CredentialsChanged(CredentialChange::Revoked { id }) => Event::CredentialRevoked { credential: id.to_string() },
         event::Event::CaChanged(CaChange::Announced { next, .. }) => {
-            Event::CaAnnounced { fingerprint: fingerprint(&ca_certificate(&next.certificate)) }
+            let fingerprint = Fingerprint::of_certificate(&ca_certificate(&next.certificate));
+            Event::CaAnnounced { fingerprint: fingerprint.map(|known| known.to_string()).unwrap_or_default() }
         }
         event::Event::CaChanged(CaChange::KeyHeld { node, .. }) => Event::CaKeyHeld { member: names.member_ref(*node) },
         event::Event::CaChanged(CaChange::Retired) => Event::CaRetired {},

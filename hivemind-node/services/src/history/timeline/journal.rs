@@ -98,7 +98,7 @@ impl Journal {
     }
 
     /// Writes the new entries to the file. It blocks. The error says what to do.
-    pub(super) fn save(&self, now: Timestamp) -> Result<(), String> {
+    pub(crate) fn save(&self, now: Timestamp) -> Result<(), String> {
         let Some(file) = &self.file else { return Ok(()) };
         let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
         let result = self.write(&mut file, now);

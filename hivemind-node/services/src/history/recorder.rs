@@ -1,0 +1,137 @@
+//! The task that turns what a node sees into occurrences.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::problem::{MemberProblem, ProblemKind};
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_runtime::NodeHandle;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+
+use super::membership;
+use super::occurrence::Fact;
+use super::store::History;
+use super::timeline::Journal;
+use crate::catalog::{SharedCatalog, differences, has_all_configs};
+
+/// The minimum time between two looks at the view, and between two writes to the file.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// How often a voter looks at the problems of the cluster, and how often a failed write is repeated.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// How often another node asks the voters for the problems.
+const REMOTE_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Whether a member has the role `observer`. Its journal has all kinds of entries.
+pub fn is_observer(member: &MemberInfo) -> bool {
+    member.roles.iter().any(|role| role.name.as_str() == "observer")
+}
+
+pub(crate) fn keeps_journal(view: &View) -> bool {
+    view.cluster_state.is_voter(view.node) || view.member(view.node).is_some_and(is_observer)
+}
+
+/// Adds what a node sees to its history, until it stops.
+pub async fn record(node: &NodeHandle, catalog: &SharedCatalog, history: &History) {
+    tokio::select! {
+        () = membership::follow(node, history) => {}
+        () = keep_journal(node, catalog, history) => {}
+    }
+}
+
+/// Adds what only the timeline shows, once the node is a voter or observer.
+/// It would cost each plain host a catalog, and requests to the voters.
+async fn keep_journal(node: &NodeHandle, catalog: &SharedCatalog, history: &History) {
+    if node.wait_for_view(keeps_journal).await.is_none() {
+        return;
+    }
+    history.start_journal(node.status().machine.name.to_string());
+    tokio::select! {
+        () = follow_instances(node.clone(), catalog, history) => {}
+        () = follow_elections(node, history) => {}
+        () = follow_problems(node, history) => {}
+        () = save(node, history.journal()) => {}
+    }
+}
+
+async fn follow_instances(mut node: NodeHandle, catalog: &SharedCatalog, history: &History) {
+    // What a node collects after its start is not new. Without a quorum, that may never end.
+    while !node.view().is_some_and(|view| has_all_configs(&view) || view.condition.degraded) {
+        if !next_view(&mut node).await {
+            return;
+        }
+    }
+    let Some(mut known) = catalog.current() else { return };
+    while next_view(&mut node).await {
+        let Some(current) = catalog.current() else { continue };
+        let now = node.wall_time();
+        for (_, old, new) in differences(&known.instances, &current.instances) {
+            history.add(now, Fact::InstanceChanged { old: old.cloned(), new: new.cloned() });
+        }
+        known = current;
+    }
+}
+
+/// Waits for a new view. Returns false if the node has stopped.
+async fn next_view(node: &mut NodeHandle) -> bool {
+    sleep(PAUSE).await;
+    node.changed().await.is_some()
+}
+
+/// Only voters know the leader. Other nodes hear of a new term.
+async fn follow_elections(node: &NodeHandle, history: &History) {
+    let mut known = None;
+    while let Some(view) = node.view().filter(|_| node.is_running()) {
+        let machine = node.status().machine;
+        let leader = machine.leader.and_then(|leader| view.member(leader)).map(|leader| leader.name.to_string());
+        let is_decided = leader.is_some() || (!view.cluster_state.is_voter(view.node) && node.time_since_leader_contact().is_some());
+        if is_decided && known.replace(machine.term).is_some_and(|term| term != machine.term) {
+            history.add(node.wall_time(), Fact::Elected { leader, term: machine.term });
+        }
+        drop(view);
+        node.wait_for_status(|status| known.is_none() || (status.machine.term, status.machine.leader) != (machine.term, machine.leader))
+            .await;
+        sleep(PAUSE).await;
+    }
+}
+
+async fn follow_problems(node: &NodeHandle, history: &History) {
+    // Several members can report the same problem.
+    let mut known = BTreeMap::new();
+    while let Some((problems, is_complete)) = node.problems().await {
+        let present: BTreeSet<&String> = problems.iter().map(|reported| &reported.problem.finding.message).collect();
+        for (message, host) in known.extract_if(.., |message, _| is_complete && !present.contains(message)) {
+            history.add(node.wall_time(), Fact::ProblemSolved { host, message });
+        }
+        for MemberProblem { member, problem } in problems {
+            if let Entry::Vacant(unknown) = known.entry(problem.finding.message) {
+                history.add(problem.since, Fact::ProblemFound { host: member.to_string(), message: unknown.key().clone() });
+                unknown.insert(member.to_string());
+            }
+        }
+        let is_voter = node.view().is_some_and(|view| view.cluster_state.is_voter(view.node));
+        sleep(if is_voter { INTERVAL } else { REMOTE_INTERVAL }).await;
+    }
+}
+
+async fn save(node: &NodeHandle, journal: &Arc<Journal>) {
+    let mut added = journal.subscribe();
+    let mut problem = None;
+    loop {
+        let journal = Arc::clone(journal);
+        let now = node.wall_time();
+        let Ok(result) = spawn_blocking(move || journal.save(now)).await else { return };
+        if std::mem::replace(&mut problem, result.err()) != problem {
+            node.set_problems_of("timeline", ProblemKind::Storage, problem.clone());
+        }
+        sleep(if problem.is_some() { INTERVAL } else { PAUSE }).await;
+        if problem.is_none() && added.changed().await.is_err() {
+            return;
+        }
+    }
+}
