@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_pki::{ExpectedNode, ExpectedNodeVerifier, TlsVerifier, is_ca_certificate, is_self_signed};
+use hivemind_sections::Url;
 use rustls::ClientConfig;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject as _;
@@ -97,18 +98,16 @@ impl NodeUrl {
     /// Parses `http://HOST[:PORT]` or `https://HOST[:PORT]`.
     pub fn parse(url: &str) -> Result<Self, AddressError> {
         let invalid = || AddressError::Invalid { url: url.to_owned() };
-        let (rest, is_tls, default_port) = match (url.strip_prefix("http://"), url.strip_prefix("https://")) {
-            (Some(rest), _) => (rest, false, 80),
-            (None, Some(rest)) => (rest, true, 443),
-            (None, None) => return Err(invalid()),
-        };
-        let rest = rest.trim_end_matches('/');
-        let parsed: http::uri::Authority = rest.parse().map_err(|_| invalid())?;
-        if rest.contains('@') {
+        // An empty port is that of the scheme.
+        let text = url.trim_end_matches('/');
+        let parsed = Url::parse(text.strip_suffix(':').unwrap_or(text)).ok_or_else(invalid)?;
+        let is_tls = parsed.has_scheme("https");
+        if !(is_tls || parsed.has_scheme("http")) || parsed.credentials().is_some() || !parsed.rest().is_empty() {
             return Err(invalid());
         }
-        let host_and_port = format!("{}:{}", parsed.host(), parsed.port_u16().unwrap_or(default_port));
-        let host = parsed.host().strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(parsed.host()).to_owned();
+        let Ok(Some(port)) = parsed.port() else { return Err(invalid()) };
+        let host_and_port = format!("{}:{port}", parsed.written_host());
+        let host = parsed.host().to_owned();
         if is_tls {
             ServerName::try_from(host.as_str()).map_err(|_| invalid())?;
         }

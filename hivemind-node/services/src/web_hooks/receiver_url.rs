@@ -5,9 +5,8 @@ use std::{fmt, io};
 
 use hivemind_api::registry::Endpoint;
 use hivemind_net::{connect, lookup};
-use hivemind_sections::ShownUrl;
+use hivemind_sections::{ShownUrl, Url};
 use http::request::Builder;
-use http::uri::Scheme;
 use http::{Method, Uri};
 use thiserror::Error;
 use tokio::net::TcpStream;
@@ -68,35 +67,25 @@ impl ReceiverUrl {
         if text.len() > MAX_URL_BYTES {
             return Err(ReceiverUrlError::TooLong);
         }
-        let url: Uri = text.parse().map_err(|_| ReceiverUrlError::NotAUrl)?;
-        let (Some(scheme), Some(authority)) = (url.scheme(), url.authority()) else { return Err(ReceiverUrlError::NotAUrl) };
-        let is_tls = *scheme == Scheme::HTTPS;
-        if !is_tls && *scheme != Scheme::HTTP {
+        let url = Url::parse(text).ok_or(ReceiverUrlError::NotAUrl)?;
+        let is_tls = url.has_scheme("https");
+        if !is_tls && !url.has_scheme("http") {
             return Err(ReceiverUrlError::Scheme);
         }
-        let (credentials, address) = match authority.as_str().rsplit_once('@') {
-            Some((credentials, address)) => (Some(credentials.to_owned()), address),
-            None => (None, authority.as_str()),
-        };
-        let host = authority.host().trim_start_matches('[').trim_end_matches(']').to_owned();
-        // `http://host:` and `http://host:99999` have an authority, but no port.
-        let port = match authority.port_u16() {
-            Some(port) if port > 0 => port,
-            None if address == authority.host() => {
-                if is_tls {
-                    443
-                } else {
-                    80
-                }
-            }
-            _ => return Err(ReceiverUrlError::NotAUrl),
-        };
-        if host.is_empty() {
+        let Ok(Some(port @ 1..)) = url.port() else { return Err(ReceiverUrlError::NotAUrl) };
+        let path = url.request_target();
+        // Otherwise, each delivery would fail.
+        if path.parse::<Uri>().is_err() {
             return Err(ReceiverUrlError::NotAUrl);
         }
-        // `path` is `/` if the URL has none, also before a query.
-        let path = url.query().map_or_else(|| url.path().to_owned(), |query| format!("{}?{query}", url.path()));
-        Ok(ReceiverUrl { is_tls, host, port, authority: address.to_owned(), path, credentials })
+        Ok(ReceiverUrl {
+            is_tls,
+            host: url.host().to_owned(),
+            port,
+            authority: url.address().to_owned(),
+            path,
+            credentials: url.credentials().map(str::to_owned),
+        })
     }
 
     /// Begins a POST request to it.

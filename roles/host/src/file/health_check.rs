@@ -102,28 +102,22 @@ impl CheckTarget {
         if !url.chars().all(|char| char.is_ascii_graphic()) {
             return None;
         }
-        if let Some(address) = url.strip_prefix("tcp://") {
-            return Some(CheckTarget::Tcp { address: with_port(address, None)? });
+        let url = hivemind_sections::Url::parse(url)?;
+        let is_ipv6 = url.host().parse::<std::net::Ipv6Addr>().is_ok();
+        let is_name = url.written_host().chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
+        if !(is_ipv6 || is_name) || url.credentials().is_some() {
+            return None;
         }
-        let (tls, default_port, rest) = match url.strip_prefix("https://") {
-            Some(rest) => (Some(Verification::SystemRoots), 443, rest),
-            None => (None, 80, url.strip_prefix("http://")?),
+        let Ok(Some(port @ 1..)) = url.port() else { return None };
+        let address = format!("{}:{port}", url.written_host());
+        let tls = match url.scheme()? {
+            "tcp" if url.rest().is_empty() => return Some(CheckTarget::Tcp { address }),
+            "http" => None,
+            "https" => Some(Verification::SystemRoots),
+            _ => return None,
         };
-        let (address, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-        let path = if path.starts_with('/') { path.to_owned() } else { format!("/{path}") };
-        Some(CheckTarget::Http(HttpTarget { tls, address: with_port(address, Some(default_port))?, path, body: None }))
+        Some(CheckTarget::Http(HttpTarget { tls, address, path: url.request_target(), body: None }))
     }
-}
-
-/// Checks `host:port`, and adds the port if it is missing.
-fn with_port(address: &str, default: Option<u16>) -> Option<String> {
-    let (host, port) = match address.rsplit_once(':') {
-        Some((host, port)) if !port.ends_with(']') => (host, port.parse().ok().filter(|port| *port != 0)?),
-        _ => (address, default?),
-    };
-    let is_ipv6 = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).is_some_and(|ip| ip.parse::<std::net::Ipv6Addr>().is_ok());
-    let is_name = !host.is_empty() && host.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
-    (is_ipv6 || is_name).then(|| format!("{host}:{port}"))
 }
 
 /// Reads the check of the service `service` on `port`. `None` if it has none, or an invalid one.

@@ -24,6 +24,7 @@ mod service_host;
 mod service_registry;
 mod shown_url;
 pub mod spelling;
+mod url;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -46,6 +47,7 @@ pub use service_registry::{
     ResponseFuture, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector, ServiceSelectorError,
 };
 pub use shown_url::ShownUrl;
+pub use url::Url;
 
 /// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
 /// records in them, and DNS servers always answer for them.

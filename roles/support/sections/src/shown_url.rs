@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::url::Url;
+
 /// Displays a URL with `***` in place of its user, password and query. The text need not be a valid URL.
 #[derive(Clone, Copy)]
 pub struct ShownUrl<'a>(&'a str);
@@ -15,19 +17,23 @@ impl<'a> ShownUrl<'a> {
 
 impl fmt::Display for ShownUrl<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scheme_end = self.0.find("://").filter(|end| !self.0[..*end].contains([':', '?', '@']));
-        let (scheme, rest) = self.0.split_at(scheme_end.map_or(0, |end| end + "://".len()));
-        let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-        f.write_str(scheme)?;
+        let mut url = Url::split(self.0);
+        match url.scheme() {
+            // The `://` is part of a password or a query.
+            Some(scheme) if scheme.contains([':', '?', '@']) => url = Url::without_scheme(self.0),
+            Some(scheme) => write!(f, "{scheme}://")?,
+            None => {}
+        }
+        let path = url.rest();
         // A password can contain `/`, `?` or `#`. Then it is not known where it ends.
-        let has_bad_port = authority.rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']') && port.parse::<u16>().is_err());
+        let has_bad_port = url.authority().rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']') && port.parse::<u16>().is_err());
         if has_bad_port && path.contains('@') {
             return f.write_str("***");
         }
-        match authority.rsplit_once('@') {
-            Some((_, address)) => write!(f, "***@{address}")?,
-            None => f.write_str(authority)?,
+        if url.credentials().is_some() {
+            f.write_str("***@")?;
         }
+        f.write_str(url.address())?;
         match path.find(['?', '#']) {
             Some(end) => write!(f, "{}***", &path[..=end]),
             None => f.write_str(path),
