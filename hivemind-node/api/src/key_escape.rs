@@ -1,6 +1,9 @@
 //! The keys of other stores as keys of a table. They can have spaces, control characters, wildcards and empty parts.
 //!
 //! A space or a control character becomes its symbol, such as `␠`. A part that is empty or a wildcard gets `∅` at its end.
+//! Escaping twice changes nothing, so a reader can also name a key as the table has it. `key-names.js` has these rules for the console.
+
+use hivemind_records::later::PROTECTED;
 
 const MARK: char = '∅';
 
@@ -37,6 +40,33 @@ pub fn unescape(key: &str) -> String {
     parts.join("/").chars().map(plain).collect()
 }
 
+/// Like [`escape`], for users of hivemind itself, who can also name the mark of a protected path. The empty key stays invalid.
+pub fn stored_key(key: &str) -> String {
+    outside_protection_mark(key, escape)
+}
+
+/// Like [`stored_key`], for the beginning of keys.
+pub fn stored_prefix(prefix: &str) -> String {
+    outside_protection_mark(prefix, escape_prefix)
+}
+
+/// The empty part of a mark is what distinguishes it from all keys, so it must stay.
+fn outside_protection_mark(text: &str, translate: fn(&str) -> String) -> String {
+    let path = text.strip_prefix(PROTECTED).unwrap_or(text);
+    if path.is_empty() {
+        return text.to_owned();
+    }
+    let mark = &text[..text.len() - path.len()];
+    format!("{mark}{}", translate(path))
+}
+
+/// The error for a reader that finds nothing under this key or prefix. `None` if an empty answer is right.
+///
+/// The tools of Consul drop a leading slash, but a key can have one. Dropping it here would hide such keys, and make `/` select all others.
+pub fn refusal_if_missing(written: &str) -> Option<String> {
+    written.starts_with('/').then(|| format!("no key matches {written:?}; a leading slash is part of a key, so try it without one"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -46,6 +76,7 @@ mod tests {
         for key in ["a/b", "dir/", "/a//*/>", "a b\t/*x", "*"] {
             let escaped = hivemind_records::Subject::key(&escape(key)).unwrap();
             assert_eq!(unescape(escaped.as_str()), key);
+            assert_eq!(stored_key(escaped.as_str()), escaped.as_str());
             assert!((0..=key.len()).all(|end| escaped.as_str().starts_with(&escape_prefix(&key[..end]))), "{key}");
         }
     }

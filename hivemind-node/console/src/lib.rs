@@ -23,6 +23,7 @@ const FILES: &[(&str, &str)] = files![
     "diff.js",
     "dom.js",
     "format.js",
+    "key-names.js",
     "live.js",
     "main.js",
     "router.js",

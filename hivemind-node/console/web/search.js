@@ -4,6 +4,7 @@ import { get, getAll, v1 } from "./api.js";
 import { openDialog } from "./dialogs.js";
 import { h, patch, valueOf } from "./dom.js";
 import { matches } from "./format.js";
+import { storedPrefix, writtenKey } from "./key-names.js";
 import { href } from "./router.js";
 
 const PER_KIND = 6;
@@ -29,7 +30,7 @@ export function openSearch(pages) {
   const loadKeys = () =>
     load(
       "keys",
-      get(v1(["folder"], { prefix: text, limit: 100, consistency: "local" }), signal).then((folder) => folder.names),
+      get(v1(["folder"], { prefix: storedPrefix(text), limit: 100, consistency: "local" }), signal).then(({ names }) => names.map(writtenKey)),
     );
   const result = (/** @type {string} */ kind, /** @type {string} */ label, /** @type {string} */ url) =>
     h("a", { key: url, href: url, onclick: () => dialog.close() }, label, h("span.note", {}, kind));

@@ -24,6 +24,7 @@ mod host_files;
 mod host_lifecycle;
 mod https;
 mod join_tokens;
+mod key_names;
 mod large_regions;
 mod limited_system;
 mod log;

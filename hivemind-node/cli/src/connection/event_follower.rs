@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::time::sleep;
 
-use super::client::ApiClient;
+use super::client::{ApiClient, with_parameter};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -48,6 +48,14 @@ pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
     let mut reconnection = Reconnection::new(printer, RECONNECT_DELAYS);
     while let Err(CliError::NoAnswer(reason)) = client.get::<IgnoredAny>("/api/v1/streams?consistency=local").await {
         reconnection.wait(&reason).await;
+    }
+}
+
+/// Opens a stream of keys. If no voter answers, the node may have a copy of the table.
+pub(crate) async fn stream_keys(client: &ApiClient, path: &str, after: Option<&str>) -> Result<EventSource, CliError> {
+    match client.stream(path, after).await {
+        Err(CliError::NoAnswer(_)) => client.stream(&with_parameter(path, "consistency=local"), after).await,
+        opened => opened,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use hivemind_api::model::{Gap, Record};
 use hivemind_client::ServerSentEvent;
+use hivemind_core::printable::Printable;
 use serde_json::{Value, json};
 
 use crate::connection::client::ApiClient;
@@ -32,7 +33,7 @@ pub(crate) fn print_received(client: &ApiClient, printer: &Printer, event: &Serv
 
 /// A record as one line.
 pub(crate) fn record_line(record: &Record) -> String {
-    format!("{:<20} {:<8} {}  {}\n", format_time(Some(record.time_ms)), record.revision, record.subject, value_text(record))
+    format!("{:<20} {:<8} {}  {}\n", format_time(Some(record.time_ms)), record.revision, Printable(&record.subject), value_text(record))
 }
 
 /// The content of a record in one line.

@@ -6,6 +6,7 @@ import { action } from "../dialogs.js";
 import { differences } from "../diff.js";
 import { h, redraw, valueOf } from "../dom.js";
 import { size } from "../format.js";
+import { writtenKey } from "../key-names.js";
 import { resource } from "../live.js";
 import { inRegion, tail } from "../parts/tail.js";
 import { param } from "../router.js";
@@ -30,7 +31,7 @@ const origin = ({ revision, author, time_ms }) =>
 
 /** @param {AbortSignal} signal @param {string} table @param {string} key */
 export function keyEditor(signal, table, key) {
-  if (/(^|\/)[*>](\/|$)|\s/.test(key)) return () => card(key, empty("A key has no spaces, and no part that is `*` or `>`."));
+  if (/\s/.test(key)) return () => card(writtenKey(key), empty("A key cannot have this kind of space."));
   const region = param("region") || "global";
   const id = `${region}/${table}/${key}`;
   /** @type {import("../live.js").Resource<{records: Stored[]}>} */
@@ -103,7 +104,7 @@ export function keyEditor(signal, table, key) {
           {},
           current &&
             action("Delete", () => write(current, { deleted: true }), {
-              title: `Delete ${key}?`,
+              title: `Delete ${writtenKey(key)}?`,
               text: "Programs that watch the key see that at once.",
             }),
           draft && action("Discard my changes", async () => drafts.delete(id)),
@@ -131,7 +132,7 @@ export function keyEditor(signal, table, key) {
     };
     return [
       card(
-        key,
+        writtenKey(key),
         newest.data ? editor(current, isWritable) : pending(newest),
         current ? origin(current) : newest.data && h("span.note", {}, "does not exist"),
       ),

@@ -3,6 +3,7 @@
 import { mayWrite, session } from "../access.js";
 import { v1 } from "../api.js";
 import { h } from "../dom.js";
+import { storedKey, storedPrefix, writtenKey } from "../key-names.js";
 import { resource } from "../live.js";
 import { liveTimeline } from "../parts/entries.js";
 import { inRegion, regionChoice } from "../parts/tail.js";
@@ -15,13 +16,13 @@ const folderOf = (name) => name.slice(0, name.lastIndexOf("/") + 1);
 
 /** @type {Page} */
 export function keys(signal) {
-  const [table, key] = [param("table") || "kv", param("name")];
+  const [table, key] = [param("table") || "kv", storedKey(param("name"))];
   if (table === "registry")
     return () => [
       heading("Keys"),
       empty("The registry can contain passwords. The pages for applications and services show it without them."),
     ];
-  const prefix = param("prefix") || folderOf(key);
+  const prefix = storedPrefix(param("prefix")) || folderOf(key);
   // The prefix of each level, from the root to the open folder.
   const prefixes = prefix.split("/").map((_, depth, parts) =>
     depth === parts.length - 1
@@ -51,10 +52,12 @@ export function keys(signal) {
     const names = open ? [...new Set([...data.names, open])].toSorted() : data.names;
     if (!names.length) return empty(prefix ? "No key starts like this." : "No keys yet. Run `hivemind kv set settings/colour blue`.");
     const item = (/** @type {string} */ name) => {
-      const [label, isOpen] = [name.slice(folder.length), name === open];
+      const label = writtenKey(name.slice(folder.length)) || "(this folder)";
+      const isOpen = name === open;
+      const target = writtenKey(isOpen ? folder : name);
       if (name.endsWith("/"))
         return [
-          h("a.folder", { href: here({ prefix: isOpen ? folder : name, name: "", after: "" }), "aria-expanded": String(isOpen) }, label),
+          h("a.folder", { href: here({ prefix: target, name: "", after: "" }), "aria-expanded": String(isOpen) }, label),
           isOpen && tree(depth + 1),
         ];
       return h("a", { href: here(open ? { name, prefix: "", after: "" } : { name }), "aria-current": name === key && "true" }, label);

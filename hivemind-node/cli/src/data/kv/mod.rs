@@ -1,5 +1,6 @@
 //! `hivemind kv`: reads and writes key-value data.
 
+mod key_names;
 mod protection;
 mod purge;
 mod transaction;
@@ -12,6 +13,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
+use hivemind_api::key_escape::{stored_key, stored_prefix};
 use hivemind_api::model::{DeletedKeys, KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::later::PROTECTED;
@@ -21,10 +23,12 @@ use hivemind_core::printable::Printable;
 use hivemind_core::regions::{DEFAULT_TABLE, MAX_BODY_BYTES, StreamName};
 use http::Method;
 
+pub(crate) use self::key_names::restore_key;
+use self::key_names::with_written_key;
 use self::protection::{listed, note_left_out};
-use super::record_output::{print_received, value_text};
+use super::record_output::{print_received, record_line, value_text};
 use crate::connection::client::ApiClient;
-use crate::connection::event_follower::follow;
+use crate::connection::event_follower::{follow, stream_keys};
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, json_text, shortened};
 
@@ -165,7 +169,7 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
             keys.put(key, value, *ttl, expected, printer).await
         }
         KvSubcommand::Create { key, value, ttl } => keys.put(key, value, *ttl, Some(0), printer).await,
-        KvSubcommand::Get { key } => keys.get(key, printer).await,
+        KvSubcommand::Get { key } => keys.get(key, printer).await.map_err(|error| with_written_key(error, key)),
         KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
         KvSubcommand::Delete { key: Some(key), prefix: false, if_revision, .. } => keys.delete(key, *if_revision, printer).await,
         KvSubcommand::Delete { key: prefix, .. } => keys.delete_many(prefix.as_deref(), printer).await,
@@ -191,23 +195,25 @@ impl Table {
         Table { client, name: name.map_or_else(|| DEFAULT_TABLE.to_owned(), ToString::to_string) }
     }
 
-    fn path(&self, key: &str) -> String {
-        format!("/api/v1/kv/{}?table={}", percent_encoded(key), self.name)
+    fn path(&self, stored: &str) -> String {
+        format!("/api/v1/kv/{}?table={}", percent_encoded(stored), self.name)
     }
 
     async fn put(&self, key: &str, value: &str, ttl: Option<Duration>, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
         let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
-
-        let written = self.write(Method::PUT, self.path(key) + &ttl_parameter(ttl), body, expected).await?;
+        let path = self.path(&self.key_to_write(key).await?) + &ttl_parameter(ttl);
+        let written = self.write(Method::PUT, path, body, expected).await.map_err(|error| with_written_key(error, key))?;
         printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
     }
 
     async fn get(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
+        let path = self.path(&stored_key(key));
         if printer.json {
-            let record: Record = self.client.get_records(&self.path(key)).await?;
+            let mut record: Record = self.client.get_records(&path).await?;
+            restore_key(&mut record);
             return printer.data(&record, |_| String::new());
         }
-        printer.content(&self.client.get_content(&self.path(key), "application/octet-stream").await?)
+        printer.content(&self.client.get_content(&path, "application/octet-stream").await?)
     }
 
     /// Prints the keys page by page, so that their number needs no memory. All pages have the revision of the first one.
@@ -216,14 +222,14 @@ impl Table {
         resource: &str,
         prefix: &str,
         printer: &Printer,
-        mut format: impl FnMut(&KeyEntries) -> Result<String, CliError>,
+        mut format: impl FnMut(&mut KeyEntries) -> Result<String, CliError>,
     ) -> Result<(), CliError> {
         let path = format!("/api/v1/{resource}?table={}&prefix={}", self.name, percent_encoded(prefix));
         let first: Permitted<KeyEntries> = self.client.get_exact_records(&path).await?;
         note_left_out(first.left_out.as_ref(), printer);
         let mut page = first.answer;
         let mut revision = Some(page.revision);
-        while printer.part(&format(&page)?)?
+        while printer.part(&format(&mut page)?)?
             && let Some(after) = &page.next
         {
             let path = format!("{path}&after={}", percent_encoded(after));
@@ -245,7 +251,10 @@ impl Table {
 
     async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut first = None;
-        self.print_pages("kv", prefix, printer, |page| {
+        self.print_pages("kv", &self.checked_prefix(prefix).await?, printer, |page| {
+            for entry in &mut page.records {
+                restore_key(&mut entry.record);
+            }
             let (is_first, revision) = (first.is_none(), *first.get_or_insert(page.revision));
             if printer.json {
                 let records = page.records.iter().map(|entry| json_text(&entry.record)).collect::<Result<Vec<_>, _>>()?.join(",");
@@ -273,7 +282,7 @@ impl Table {
     async fn delete_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
         let selection = match prefix {
             Some("") => return Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
-            Some(prefix) => format!("prefix={}", percent_encoded(prefix)),
+            Some(prefix) => format!("prefix={}", percent_encoded(&self.checked_prefix(prefix).await?)),
             None => format!("filter={}", percent_encoded(">")),
         };
         let request = ApiRequest::new(Method::DELETE, format!("/api/v1/kv?table={}&{selection}", self.name));
@@ -300,7 +309,8 @@ impl Table {
     }
 
     async fn delete(&self, key: &str, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
-        let written = self.write(Method::DELETE, self.path(key), Vec::new(), expected).await?;
+        let path = self.path(&stored_key(key));
+        let written = self.write(Method::DELETE, path, Vec::new(), expected).await.map_err(|error| with_written_key(error, key))?;
         printer.result(&written, |_| format!("deleted {key}\n"))
     }
 
@@ -314,18 +324,26 @@ impl Table {
     }
 
     async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
-        let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(prefix));
-        // The stream reports an error, and waits for a node that does not answer.
+        // The stream reports other errors, and waits for a node that does not answer.
+        if let Err(refusal @ CliError::Refused(_)) = self.checked_prefix(prefix).await {
+            return Err(refusal);
+        }
+        let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(&stored_prefix(prefix)));
         if let Ok(first) = self.client.get::<Permitted<KeyEntries>>(&format!("{path}&limit=1&consistency=local")).await {
             note_left_out(first.left_out.as_ref(), printer);
         }
-        let open = async |after: &mut Option<String>| match self.client.stream(&path, after.as_deref()).await {
-            // The node may have a copy of the table.
-            Err(CliError::NoAnswer(_)) => self.client.stream(&format!("{path}&consistency=local"), after.as_deref()).await,
-            opened => opened,
-        };
-        let print = |event: &ServerSentEvent| print_received(&self.client, printer, event).map(|_| ControlFlow::Continue(()));
+        let open = async |after: &mut Option<String>| stream_keys(&self.client, &path, after.as_deref()).await;
+        let print = |event: &ServerSentEvent| self.print_event(event, printer).map(ControlFlow::Continue);
         follow(&self.client, printer, None, open, print).await
+    }
+
+    fn print_event(&self, event: &ServerSentEvent, printer: &Printer) -> Result<(), CliError> {
+        if !matches!(event.name.as_str(), "record" | "removed") {
+            return print_received(&self.client, printer, event).map(drop);
+        }
+        let mut record: Record = self.client.parse_event(event)?;
+        restore_key(&mut record);
+        printer.data(&record, record_line)
     }
 }
 

@@ -1,5 +1,6 @@
 //! `hivemind kv purge`: erases all values of a key.
 
+use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::PurgedKey;
 use hivemind_client::{ApiRequest, percent_encoded};
 use hivemind_core::regions::Subject;
@@ -14,8 +15,12 @@ const MAX_REQUESTS: usize = 20;
 
 impl Table {
     pub(super) async fn purge(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
-        Subject::key(key).map_err(CliError::refused)?;
-        let purged = self.remove_values(key).await?;
+        let stored = Subject::key(&stored_key(key)).map_err(CliError::refused)?;
+        let purged = self.remove_values(stored.as_str()).await?;
+        // After a slash too many, success would make the user believe that a secret is gone.
+        if purged.count == 0 && stored.as_str() != key {
+            return Err(CliError::Refused(format!("the key {key:?} has no value in the history; check its slashes, spaces and wildcards")));
+        }
         printer.result(&purged, |purged| match purged.count {
             0 => format!("purged {key}, which had no value in the history\n"),
             count => format!("purged {key} with {}\n", counted(count, "value")),

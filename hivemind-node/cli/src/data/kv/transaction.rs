@@ -6,8 +6,8 @@ use hivemind_api::model::{KeyEntry, TransactionBody};
 use hivemind_api::text_table::table;
 use hivemind_core::printable::Printable;
 
-use super::Table;
 use super::transfer::read_text;
+use super::{Table, restore_key};
 use crate::data::record_output::value_text;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -27,13 +27,23 @@ Example:
 impl Table {
     pub(super) async fn transaction(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
         let parsed = read_text(file).and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()));
-        let TransactionBody { steps } =
+        let TransactionBody { mut steps } =
             parsed.map_err(|reason| CliError::Usage(format!("cannot read {}: {reason}; --help shows the format", file.display())))?;
+        for step in &mut steps {
+            step.key = match step.action.as_str() {
+                "list" | "delete_all" => self.checked_prefix(&step.key).await?,
+                _ => self.key_to_write(&step.key).await?,
+            };
+        }
+        let mut found = self.transact(steps).await?;
+        for entry in &mut found.records {
+            restore_key(&mut entry.record);
+        }
         let row = |KeyEntry { record, attributes }: &KeyEntry| {
             let cells =
                 [record.subject.clone(), record.revision.to_string(), attributes.session.clone().unwrap_or_default(), value_text(record)];
             cells.map(|cell| Printable(&cell).to_string()).to_vec()
         };
-        printer.data(&self.transact(steps).await?, |found| table(&["KEY", "REVISION", "SESSION", "VALUE"], found.records.iter().map(row)))
+        printer.data(&found, |found| table(&["KEY", "REVISION", "SESSION", "VALUE"], found.records.iter().map(row)))
     }
 }

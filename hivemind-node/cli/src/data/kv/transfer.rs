@@ -6,7 +6,7 @@ use std::io::Read as _;
 use std::path::Path;
 
 use data_encoding::BASE64;
-use hivemind_api::key_escape::{escape, escape_prefix, unescape};
+use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
 use hivemind_client::ApiRequest;
 use hivemind_client::later::{MAX_STEPS, PROTECTED, prefix_meets_path};
@@ -65,14 +65,12 @@ impl Entry {
     fn into_record(self) -> Result<(NewRecord, u64), String> {
         let Entry { key, flags, value, ttl_s, unknown: _ } = self;
         let invalid = |reason: String| format!("the key {key:?}: {reason}");
-        if let Some(path) = key.strip_prefix(PROTECTED) {
-            // Its empty part must not be escaped. A protection has neither a value nor an end.
-            let subject = format!("{PROTECTED}{}", escape(path));
-            Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
+        let subject = stored_key(&key);
+        Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
+        // A protection has neither a value nor an end.
+        if subject.starts_with(PROTECTED) {
             return Ok((NewRecord { subject, ..NewRecord::default() }, 0));
         }
-        let subject = if key.is_empty() { String::new() } else { escape(&key) };
-        Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
         let content = BASE64.decode(value.as_deref().unwrap_or_default().as_bytes());
         if content.map_err(|error| invalid(format!("`value` is not Base64: {error}")))?.len() > MAX_BODY_BYTES {
             return Err(invalid(format!("its value is larger than {} KiB", MAX_BODY_BYTES >> 10)));
@@ -130,11 +128,11 @@ impl Table {
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
         // Without the feature `sessions`, keys have no flags.
-        let resource = match self.client.get::<KeyEntries>(&format!("/api/v1/entries?table={}&prefix=/", self.name)).await {
+        let resource = match self.client.get::<KeyEntries>(&format!("/api/v1/entries?table={}&prefix=/&limit=1", self.name)).await {
             Err(CliError::Refused(_)) => "kv",
             _ => "entries",
         };
-        let prefix = escape_prefix(prefix);
+        let prefix = self.checked_prefix(prefix).await?;
         // The marks are outside most prefixes, but belong to their keys.
         let protected = self.protected_paths(&prefix).await?;
         let mut marks = protected.iter().map(|path| Ok(Entry::mark(path)));

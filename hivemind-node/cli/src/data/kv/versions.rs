@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::{Record, RecordPage};
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
@@ -11,7 +12,7 @@ use hivemind_daemon::settings_file::format_duration;
 use http::Method;
 use serde_json::json;
 
-use super::{Table, content_of, ttl_parameter};
+use super::{Table, content_of, restore_key, ttl_parameter};
 use crate::data::record_output::value_text;
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -20,11 +21,12 @@ use crate::terminal::printer::{Printer, shortened};
 impl Table {
     /// The versions of a key, the oldest first. Their texts are as they were written.
     async fn versions(&self, key: &str) -> Result<Vec<Record>, CliError> {
-        Subject::key(key).map_err(CliError::refused)?;
+        let stored = Subject::key(&stored_key(key)).map_err(CliError::refused)?;
         let (mut versions, mut from) = (Vec::new(), "start".to_owned());
         loop {
-            let path = format!("/api/v1/streams/{}/records?filter={}&from={from}", self.name, percent_encoded(key));
-            let page: RecordPage = self.client.get_exact_records(&path).await?;
+            let path = format!("/api/v1/streams/{}/records?filter={}&from={from}", self.name, percent_encoded(stored.as_str()));
+            let mut page: RecordPage = self.client.get_exact_records(&path).await?;
+            page.records.iter_mut().for_each(restore_key);
             versions.extend(page.records);
             if !page.more {
                 break;
@@ -56,7 +58,8 @@ impl Table {
             return Err(CliError::Refused(format!("{key} has {wanted}; `hivemind kv history {key}` lists its values")));
         };
         let lifetime = former.expires_ms.map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1)));
-        let written = self.write(Method::PUT, self.path(key) + &ttl_parameter(lifetime), content_of(former)?, Some(expected)).await?;
+        let path = self.path(&stored_key(key)) + &ttl_parameter(lifetime);
+        let written = self.write(Method::PUT, path, content_of(former)?, Some(expected)).await?;
         let lifetime = lifetime.map(|time| format!(" for {}", format_duration(time))).unwrap_or_default();
         printer.result(&written, |written| {
             format!("set {key} to its value of revision {}{lifetime}, revision {}\n", former.revision, written.revision)

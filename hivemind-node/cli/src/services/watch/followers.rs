@@ -14,7 +14,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use super::args::WatchArgs;
 use super::source::{Change, Items, Source};
 use crate::connection::client::{ApiClient, with_parameter};
-use crate::connection::event_follower::{LostEvent, Reconnection};
+use crate::connection::event_follower::{LostEvent, Reconnection, stream_keys};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -125,12 +125,9 @@ impl Follower {
     /// Applies the events of one stream until the connection is lost. Its first list replaces the current one as soon as it is complete.
     async fn receive(&self, path: &str, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
         let client = &self.shared.client;
-        let mut stream = match client.stream(path, None).await {
-            // The node may have a copy of the table.
-            Err(CliError::NoAnswer(_)) if matches!(self.source, Source::Keys(_) | Source::Key(_)) => {
-                client.stream(&with_parameter(path, "consistency=local"), None).await?
-            }
-            opened => opened?,
+        let mut stream = match self.source {
+            Source::Keys(_) | Source::Key(_) => stream_keys(client, path, None).await?,
+            _ => client.stream(path, None).await?,
         };
         reconnection.connected();
         let mut incomplete = Some(Items::new());
@@ -157,6 +154,13 @@ impl Follower {
                 && client.parse_event::<SyncCompleted>(&event)?.complete
                 && let Some(items) = incomplete.take()
             {
+                let is_first = !self.shared.lists.borrow().contains_key(&self.source);
+                if is_first
+                    && items.is_empty()
+                    && let Some(refusal) = self.source.refusal_if_empty()
+                {
+                    return Err(CliError::Refused(refusal));
+                }
                 self.replace(items);
             }
         }

@@ -7,7 +7,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::registry::EntryName;
+use hivemind_client::later::PROTECTED;
 use hivemind_core::regions::Subject;
 use hivemind_template::Template;
 use serde_json::{Map, Value};
@@ -69,7 +71,8 @@ fn text_of(record: &Value) -> Result<Value, String> {
 
 /// The value of a key. Without a default, the output waits until it exists.
 fn key(reader: &Reader, name: &str, default: Option<&Value>) -> Result<Value, String> {
-    let source = Source::Key(Subject::new(name).map_err(|error| error.to_string())?.to_string());
+    Subject::new(&stored_key(name)).map_err(|error| error.to_string())?;
+    let source = Source::Key(name.to_owned());
     match (reader.items(source.clone(), "")?.first(), default) {
         (Some(record), _) => text_of(record),
         (None, Some(default)) => Ok(default.clone()),
@@ -79,11 +82,19 @@ fn key(reader: &Reader, name: &str, default: Option<&Value>) -> Result<Value, St
 
 /// The keys with a prefix, each without it, and their values.
 fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, String> {
-    let entry = |record: &Value| {
-        let name = record["subject"].as_str().and_then(|name| name.strip_prefix(prefix)).unwrap_or_default();
-        Ok((name.to_owned(), text_of(record)?))
-    };
-    reader.items(Source::Keys(prefix.to_owned()), "")?.iter().map(entry).collect::<Result<Map<_, _>, _>>().map(Value::Object)
+    let written_prefix = unescape(prefix);
+    let mut values = Map::new();
+    for record in reader.items(Source::Keys(prefix.to_owned()), "")? {
+        let key = record["subject"].as_str().unwrap_or_default();
+        // Consul stores a folder as an empty key. Neither that nor the mark of a protection is a setting.
+        let is_folder = key.ends_with('/') && record["text"] == "";
+        let is_mark = key.starts_with(PROTECTED) && prefix.is_empty();
+        if !is_folder && !is_mark {
+            let name = key.strip_prefix(&written_prefix).unwrap_or_default();
+            values.insert(name.to_owned(), text_of(&record)?);
+        }
+    }
+    Ok(Value::Object(values))
 }
 
 /// The instances of a service, or those with a tag. Both are DNS labels, so their case does not matter.

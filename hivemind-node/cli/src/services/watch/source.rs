@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix};
 use hivemind_api::model::{InstanceDetail, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::{ServerSentEvent, percent_encoded};
@@ -11,6 +12,7 @@ use serde::de::Error as _;
 use serde_json::value::{RawValue, to_raw_value};
 
 use crate::connection::client::ApiClient;
+use crate::data::kv::restore_key;
 use crate::error::CliError;
 
 /// A list or object of the HTTP API that changes.
@@ -81,8 +83,8 @@ impl Source {
             Source::Application(name) => format!("/app/{name}"),
             Source::Hosts(service) => format!("/srv/{service}?passwords={}", if shows_passwords { "shown" } else { "hidden" }),
             // With a filter, a key that the reader may not see is refused, and does not seem to be missing.
-            Source::Key(key) => format!("/api/v1/kv?filter={}", percent_encoded(key)),
-            Source::Keys(prefix) => format!("/api/v1/kv?prefix={}", percent_encoded(prefix)),
+            Source::Key(key) => format!("/api/v1/kv?filter={}", percent_encoded(&stored_key(key))),
+            Source::Keys(prefix) => format!("/api/v1/kv?prefix={}", percent_encoded(&stored_prefix(prefix))),
         }
     }
 
@@ -118,8 +120,9 @@ impl Source {
             // A value keeps its line breaks.
             Source::Keys(_) | Source::Key(_) => {
                 let invalid = |error| CliError::NoAnswer(format!("{client}: invalid event: {error}"));
-                let record: Record = serde_json::from_str(&event.data).map_err(invalid)?;
-                let is_other = matches!(self, Source::Key(key) if *key != record.subject);
+                let mut record: Record = serde_json::from_str(&event.data).map_err(invalid)?;
+                let is_other = matches!(self, Source::Key(key) if stored_key(key) != record.subject);
+                restore_key(&mut record);
                 (!is_other).then(|| Change { item: Item::of(&record), key: record.subject, is_listed: true })
             }
             Source::Application(_) | Source::Hosts(_) => None,
@@ -146,6 +149,14 @@ impl Source {
             Source::Keys(_) | Source::Key(_) => "records",
         };
         Item::of(&BTreeMap::from([(name, items.values().collect::<Vec<_>>())])).0
+    }
+
+    /// The error if the first list is empty, for a name that is probably a mistake.
+    pub(super) fn refusal_if_empty(&self) -> Option<String> {
+        match self {
+            Source::Key(written) | Source::Keys(written) => refusal_if_missing(written),
+            _ => None,
+        }
     }
 
     /// The message for a source that has not arrived in time.
