@@ -8,7 +8,8 @@ use crate::later::{
     SESSIONS_TABLE, Session, SessionCommand, SessionId, Transaction,
 };
 use crate::{
-    ClientError, Consistency, NodeSide as _, RegionClient, RegionError, RegionQuery, RegionResult, Revision, StreamName, SubjectFilter,
+    ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection, RegionClient, RegionError, RegionResult, Revision, StreamName,
+    SubjectFilter,
 };
 use hivemind_records::access::AccessRules;
 use hivemind_types::wire::feature::SESSIONS;
@@ -87,15 +88,11 @@ impl KeyClient<'_> {
     pub async fn left_out(&self, table: &StreamName, prefix: &str, consistency: Consistency) -> Result<LeftOut, ClientError> {
         let view = self.node.view().ok_or(ClientError::Unavailable)?;
         let mut paths = Vec::new();
-        let mut after = None;
-        let mut has_more = view.cluster_state.has_feature(SESSIONS);
-        while has_more {
-            let prefix = PROTECTED.to_owned();
-            let query = RegionQuery::Newest { stream: table.clone(), filter: SubjectFilter::all(), prefix, after, limit: u32::MAX };
-            let marks = self.region.records(&query, consistency).await?;
+        let mut pages = KeyPages::new(RecordSelection::new(table.clone(), SubjectFilter::all()).with_prefix(PROTECTED));
+        while view.cluster_state.has_feature(SESSIONS) && !pages.is_complete() {
+            let marks = self.region.records(&pages.query(u32::MAX), consistency).await?;
             paths.extend(marks.records.iter().filter_map(|mark| mark.subject.as_str().strip_prefix(PROTECTED)).map(str::to_owned));
-            after = marks.records.last().map(|mark| mark.subject.clone());
-            has_more = marks.has_more;
+            pages.advance(&marks);
         }
         let rules = AccessRules::of(&view.cluster_state).for_region(self.region.region());
         let access = rules.access(view.node, self.region.credential()).ok_or(ClientError::Unavailable)?;

@@ -8,6 +8,7 @@ mod endpoint;
 mod http_client;
 mod http_records;
 mod key_client;
+mod key_pages;
 mod node_access;
 mod request;
 mod retry;
@@ -15,6 +16,7 @@ mod role_api;
 mod server_address;
 mod shared_reads;
 mod socket_owner;
+mod watch_cursor;
 mod watcher;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -41,6 +43,7 @@ pub use self::consumer_reader::ConsumerReader;
 pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 pub use self::key_client::KeyClient;
+pub use self::key_pages::{KeyPages, RecordSelection};
 pub use self::node_access::{Answered, BoxFuture, Changed, NodeAccess, NodeSide};
 pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
@@ -48,6 +51,7 @@ pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 pub use self::shared_reads::{ReadKey, SharedAnswer, SharedReads};
 pub use self::socket_owner::daemon_user_and_group;
+pub use self::watch_cursor::WatchCursor;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 use hivemind_api::model::ApiErrorBody;
 
@@ -461,7 +465,7 @@ impl RegionClient {
 
     /// Follows a stream from a position.
     pub fn watch_from(&self, stream: StreamName, filter: SubjectFilter, from: ReadStart) -> RecordWatcher {
-        RecordWatcher::new(self.clone(), stream, filter, Some(from))
+        RecordWatcher::new(self.clone(), stream, filter, from)
     }
 
     /// Reads with a consumer, which must exist. Several readers can share it: each record goes to one of them.

@@ -1,18 +1,19 @@
 //! Follows a stream or table.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_records::{ReadStart, Record, RegionAnswer, RegionError, RegionQuery, Revision, StreamName, SubjectFilter};
 use tokio::time::sleep;
 
+use super::key_pages::RecordSelection;
+use super::watch_cursor::{WatchCursor, has_news};
 use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The maximum number of records in one batch.
 const WATCH_BATCH: u32 = 1_000;
 /// A copy starts with pages of this many records, and returns to them after a failure. A link that breaks often may never carry a larger one.
 const FIRST_PAGE: u32 = 16;
-/// The time between attempts while the next records are lost.
-const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
 impl RegionClient {
     /// Whether the region has reached a revision. If not, that is from elsewhere, and a wait for later records would miss changes.
@@ -33,47 +34,45 @@ impl RegionClient {
         }
         Ok(false)
     }
+
+    /// Reads the selected keys of a table with a quorum. Returns them, and a watcher for their changes.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn list_and_watch(&self, table: StreamName, filter: SubjectFilter) -> Result<(Vec<Arc<Record>>, RecordWatcher), ClientError> {
+        let mut watcher = RecordWatcher::new(self.clone(), table, filter, ReadStart::Oldest);
+        watcher.cursor.list(Consistency::Latest);
+        let mut keys = Vec::new();
+        while watcher.cursor.is_listing() {
+            if let Some(page) = watcher.poll().await? {
+                keys.extend(page.records);
+            }
+        }
+        Ok((keys, watcher))
+    }
 }
 
 /// Follows a stream. Continues after a failure of the region without a gap.
 #[derive(Clone, Debug)]
 pub struct RecordWatcher {
     client: RegionClient,
-    stream: StreamName,
-    filter: SubjectFilter,
-    from: ReadStart,
-    /// Set after a gap in a table, until all keys were returned.
-    listing: Option<Listing>,
+    cursor: WatchCursor,
     /// Whether a node has answered. Before, an unreachable one is reported, since its address may be wrong.
     has_started: bool,
-    /// Whether the region is known to have reached the position `from`.
+    /// Whether the region is known to have reached the position of the cursor.
     is_position_known: bool,
     /// The maximum number of records in the next answer.
     page: u32,
 }
 
-/// The progress of a list of all keys.
-#[derive(Clone, Debug, Default)]
-struct Listing {
-    /// The last key.
-    after: Option<Subject>,
-    /// All parts of the list contain the changes up to this revision. `None` before the first part.
-    through: Option<Revision>,
-}
-
 impl RecordWatcher {
-    /// Without a position, the watcher lists all keys first.
-    pub(super) fn new(client: RegionClient, stream: StreamName, filter: SubjectFilter, from: Option<ReadStart>) -> Self {
-        let listing = from.is_none().then(Listing::default);
+    pub(super) fn new(client: RegionClient, stream: StreamName, filter: SubjectFilter, from: ReadStart) -> Self {
         RecordWatcher {
             client,
-            stream,
-            filter,
-            from: from.unwrap_or(ReadStart::Oldest),
-            listing,
+            cursor: WatchCursor::new(RecordSelection::new(stream, filter), from),
             has_started: false,
             page: WATCH_BATCH,
-            is_position_known: !matches!(from, Some(ReadStart::After(_))),
+            is_position_known: !matches!(from, ReadStart::After(_)),
         }
     }
 
@@ -89,70 +88,64 @@ impl RecordWatcher {
             match polled {
                 Ok(Some(records)) => return Ok(records),
                 Ok(None) => {}
-                Err(ClientError::Unavailable | ClientError::NotReady { .. }) if self.client.access.is_running() => {
-                    sleep(RETRY_DELAY).await;
-                }
-                Err(ClientError::Unreachable { .. }) if self.has_started => sleep(RETRY_DELAY).await,
-                Err(error) if error.is_about_lost_records() && self.has_started => sleep(SALVAGE_DELAY).await,
-                Err(error) => return Err(error),
+                Err(error) => sleep(self.retry_delay(&error).ok_or(error)?).await,
             }
+        }
+    }
+
+    /// `None`: the caller gets the error.
+    fn retry_delay(&self, error: &ClientError) -> Option<Duration> {
+        match error {
+            _ if !self.client.access.is_running() => None,
+            _ if error.is_about_lost_records() && !self.has_started => None,
+            ClientError::Unreachable { .. } if self.has_started => Some(RETRY_DELAY),
+            ClientError::NotReady { .. } => Some(RETRY_DELAY),
+            _ => WatchCursor::retry_delay(error),
         }
     }
 
     /// Waits for the next records, but not for long. `None`: there are none.
     async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
-        match &self.listing {
-            Some(listing) => self.list(listing.clone()).await,
-            None => self.read().await,
+        let answer = self.read().await?;
+        if self.cursor.is_listing() {
+            // Also an empty page, because it ends the list.
+            return Ok(self.cursor.advance(answer));
         }
-    }
-
-    async fn read(&mut self) -> Result<Option<Records>, ClientError> {
-        let (stream, filter) = (self.stream.clone(), self.filter.clone());
-        if let (ReadStart::After(position), false) = (self.from, self.is_position_known) {
-            self.is_position_known = self.client.has_reached(&stream, &filter, position).await?;
-        }
-        let is_foreign = !self.is_position_known;
-        let from = if is_foreign { ReadStart::Oldest } else { self.from };
-        // Before it waits for new records, the watcher must know where they start.
-        let wait = self.from != ReadStart::Newest && !is_foreign;
-        let query = RegionQuery::Records { stream, filter, from, limit: self.page, wait };
-        let mut records = self.client.records(&query, Consistency::Stale).await?;
-        records.has_gap |= is_foreign;
-        let needs_list = records.has_gap && self.is_table().await?;
+        let needs_list = answer.has_gap && self.is_table().await?;
+        // The position changes only after the last wait, so that a cancelled call loses nothing.
         self.is_position_known = true;
         if needs_list {
-            self.listing = Some(Listing::default());
+            self.cursor.list(Consistency::Stale);
             return Ok(None);
         }
-        self.from = ReadStart::After(records.through);
-        Ok(Some(records).filter(|records| !records.records.is_empty() || records.has_gap))
+        Ok(self.cursor.advance(answer).filter(has_news))
+    }
+
+    /// Sends the next query. A position that the region has never reached is a gap.
+    async fn read(&mut self) -> Result<Records, ClientError> {
+        let selection = self.cursor.selection();
+        if !self.is_position_known
+            && let Some(position) = self.cursor.position()
+        {
+            if !self.client.has_reached(&selection.stream, &selection.filter, position).await? {
+                let oldest = self.client.records(&selection.changes(ReadStart::Oldest, self.page, false), Consistency::Stale).await?;
+                return Ok(Records { has_gap: true, ..oldest });
+            }
+            self.is_position_known = true;
+        }
+        self.client.records(&self.cursor.query(self.page, true), self.cursor.consistency()).await
     }
 
     async fn is_table(&self) -> Result<bool, ClientError> {
+        let stream = &self.cursor.selection().stream;
         // A voter that is behind may not know the stream.
         match self.client.ask(&RegionQuery::Streams, Consistency::Latest).await? {
-            RegionAnswer::Streams(streams) => match streams.iter().find(|status| status.name == self.stream) {
+            RegionAnswer::Streams(streams) => match streams.iter().find(|status| status.name == *stream) {
                 Some(status) => Ok(status.config.is_table),
-                None => Err(RegionError::NoSuchStream { stream: self.stream.clone() }.into()),
+                None => Err(RegionError::NoSuchStream { stream: stream.clone() }.into()),
             },
             _ => Err(ClientError::Unsupported),
         }
-    }
-
-    /// Returns the next part of the list of all keys. Afterwards the watcher continues with the changes since the oldest part.
-    async fn list(&mut self, listing: Listing) -> Result<Option<Records>, ClientError> {
-        let Listing { after, through } = listing;
-        let (stream, filter, prefix) = (self.stream.clone(), self.filter.clone(), String::new());
-        let query = RegionQuery::Newest { stream, filter, prefix, after, limit: self.page };
-        let part = self.client.records(&query, Consistency::Stale).await?;
-        let oldest = through.map_or(part.through, |through| through.min(part.through));
-        if part.has_more {
-            self.listing = Some(Listing { after: part.records.last().map(|record| record.subject.clone()), through: Some(oldest) });
-        } else {
-            (self.listing, self.from) = (None, ReadStart::After(oldest));
-        }
-        Ok(Some(Records { has_gap: through.is_none(), ..part }))
     }
 }
 
@@ -163,7 +156,11 @@ pub struct TableWatcher(RecordWatcher);
 impl TableWatcher {
     /// `position`: an earlier copy is complete up to here.
     pub fn new(client: &RegionClient, table: StreamName, position: Option<Revision>) -> Self {
-        let watcher = RecordWatcher::new(client.clone(), table, SubjectFilter::all(), position.map(ReadStart::After));
+        let from = position.map_or(ReadStart::Oldest, ReadStart::After);
+        let mut watcher = RecordWatcher::new(client.clone(), table, SubjectFilter::all(), from);
+        if position.is_none() {
+            watcher.cursor.list(Consistency::Stale);
+        }
         // A copy is from the same Raft group, and must not depend on a quorum.
         TableWatcher(RecordWatcher { is_position_known: true, page: FIRST_PAGE, ..watcher })
     }
@@ -173,8 +170,7 @@ impl TableWatcher {
     /// # Errors
     /// [`ClientError`]. Also if the stream is not a table.
     pub async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
-        let is_first = self.0.listing.as_ref().is_some_and(|listing| listing.through.is_none());
-        if is_first && !self.0.is_table().await? {
+        if self.0.cursor.is_before_first_page() && !self.0.is_table().await? {
             return Err(RegionError::NotATable { what: "copies on other hosts".into() }.into());
         }
         let polled = self.0.poll().await;
@@ -184,9 +180,6 @@ impl TableWatcher {
 
     /// The revision up to which the watcher has returned all changes. `None` while it lists keys.
     pub fn position(&self) -> Option<Revision> {
-        match self.0.from {
-            ReadStart::After(revision) if self.0.listing.is_none() => Some(revision),
-            _ => None,
-        }
+        self.0.cursor.position()
     }
 }

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use hivemind_api::registry::{Entry, EntryPath, TABLE};
-use hivemind_client::{ClientError, Consistency, NodeSide as _};
+use hivemind_client::{ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{NewRecord, RegionError, RegionQuery, StreamName, SubjectFilter};
+use hivemind_core::regions::{NewRecord, RegionError, StreamName, SubjectFilter};
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
@@ -42,11 +42,10 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
 /// Searches all hosts, and deletes those whose member has left.
 async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     let region = node.region(RegionName::GLOBAL).without_copies();
-    let (table, filter) = (StreamName::new(TABLE)?, SubjectFilter::new("srv/*/*")?);
-    let mut after = None;
-    loop {
-        let query = RegionQuery::Newest { stream: table.clone(), filter: filter.clone(), prefix: String::new(), after, limit: PAGE };
-        let page = match region.records(&query, Consistency::Latest).await {
+    let table = StreamName::new(TABLE)?;
+    let mut pages = KeyPages::new(RecordSelection::new(table.clone(), SubjectFilter::new("srv/*/*")?));
+    while !pages.is_complete() {
+        let page = match region.records(&pages.query(PAGE), Consistency::Latest).await {
             Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => return Ok(()),
             page => page?,
         };
@@ -61,11 +60,9 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
                 }
             }
         }
-        if !page.has_more {
-            return Ok(());
-        }
-        after = page.records.last().map(|last| last.subject.clone());
+        pages.advance(&page);
     }
+    Ok(())
 }
 
 /// Whether a bound entry has outlived its host. The view of this node can be old, so a quorum must confirm that.

@@ -13,7 +13,7 @@ use hivemind_api::registry::TABLE;
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::ids::NodeId;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, StreamName, Subject};
+use hivemind_core::regions::{Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -40,8 +40,6 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const ASSIGN_INTERVAL: Duration = Duration::from_secs(1);
 /// A consumer without a hook is deleted after one to two of these intervals.
 const CLEANUP_INTERVAL: Duration = Duration::from_mins(5);
-/// The number of hooks in one answer.
-const PAGE: u32 = 1_000;
 
 /// The deliveries of a node. Clones share them.
 #[derive(Clone)]
@@ -163,8 +161,10 @@ impl Deliverer {
 
     /// Follows all hooks while the node is involved.
     async fn follow(&mut self) -> Result<(), ClientError> {
-        let through = self.list().await?;
-        let mut watcher = self.region.watch_from(table(), WebHook::all(None), ReadStart::After(through));
+        // A node that does not follow the hooks reads them when one is registered there. The quorum ensures that it finds this one.
+        let (records, mut watcher) = self.region.list_and_watch(table(), WebHook::all(None)).await?;
+        self.hooks = records.into_iter().filter_map(|record| Some((record.subject.clone(), WebHook::of(&record)?))).collect();
+        self.assign_all();
         let (mut assign, mut cleanup) = (interval(ASSIGN_INTERVAL), interval_at(Instant::now() + CLEANUP_INTERVAL, CLEANUP_INTERVAL));
         assign.set_missed_tick_behavior(MissedTickBehavior::Delay);
         cleanup.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -191,26 +191,6 @@ impl Deliverer {
             }
         }
         Ok(())
-    }
-
-    /// Reads all hooks. Returns the revision up to which they are complete.
-    async fn list(&mut self) -> Result<Revision, ClientError> {
-        let (mut hooks, mut after, mut through) = (BTreeMap::new(), None, None);
-        loop {
-            let query = RegionQuery::Newest { stream: table(), filter: WebHook::all(None), prefix: String::new(), after, limit: PAGE };
-            // A node that does not follow the hooks reads them when one is registered there. It must find this one.
-            let page = self.region.records(&query, Consistency::Latest).await?;
-            // A change after the first page may be missing in it.
-            through.get_or_insert(page.through);
-            after = page.records.last().map(|last| last.subject.clone());
-            hooks.extend(page.records.iter().filter_map(|record| Some((record.subject.clone(), WebHook::of(record)?))));
-            if !page.has_more {
-                break;
-            }
-        }
-        self.hooks = hooks;
-        self.assign_all();
-        Ok(through.unwrap_or_default())
     }
 
     /// Handles a new record.

@@ -6,7 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_client::later::{Entries, Entry, EntryQuery};
 use hivemind_client::{
-    ClientError, Consistency, KeyClient, ReadKey, ReadStart, RegionQuery, Revision, SharedAnswer, SharedReads, SubjectFilter,
+    ClientError, Consistency, KeyClient, ReadKey, ReadStart, RecordSelection, Revision, SharedAnswer, SharedReads, SubjectFilter,
+    WatchCursor,
 };
 use hivemind_types::wire::grants::Right;
 use http::Response;
@@ -18,6 +19,9 @@ use super::request::Request;
 
 /// The maximum size of the keys and values in one answer.
 const MAX_BYTES: usize = 64 << 20;
+
+/// More than one, because changes in the same folder need not have the prefix.
+const CHANGES_PER_READ: u32 = 64;
 
 /// The pause after a wait has failed. The next read reports a lasting error.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
@@ -114,22 +118,14 @@ impl KeyReader {
 }
 
 /// Waits until the answer may differ from that at a revision.
-async fn change(keys: &KeyClient<'_>, query: &EntryQuery, mut after: Revision) {
-    let folder = &query.text[..query.text.rfind('/').map_or(0, |slash| slash + 1)];
-    let filter = SubjectFilter::new(&if query.is_prefix { format!("{folder}>") } else { query.text.clone() })
-        .unwrap_or_else(|_| SubjectFilter::all());
-    loop {
-        let wait = RegionQuery::Records {
-            stream: query.table.clone(),
-            filter: filter.clone(),
-            from: ReadStart::After(after),
-            limit: 64,
-            wait: true,
-        };
-        match keys.region.records(&wait, Consistency::Stale).await {
-            Ok(found) if found.has_gap || found.records.iter().any(|record| record.subject.as_str().starts_with(&query.text)) => return,
-            Ok(found) => after = found.through,
-            Err(_) => return sleep(RETRY_DELAY).await,
-        }
+async fn change(keys: &KeyClient<'_>, query: &EntryQuery, after: Revision) {
+    let filter = match query.is_prefix {
+        true => RecordSelection::filter_for_prefix(&query.text),
+        false => SubjectFilter::new(&query.text).unwrap_or_else(|_| SubjectFilter::all()),
+    };
+    let selection = RecordSelection::new(query.table.clone(), filter).with_prefix(&query.text);
+    let mut cursor = WatchCursor::new(selection, ReadStart::After(after));
+    if cursor.wait(&keys.region, CHANGES_PER_READ).await.is_err() {
+        sleep(RETRY_DELAY).await;
     }
 }
