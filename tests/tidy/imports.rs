@@ -132,14 +132,24 @@ fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
     rust_files_in(files, CORE).filter(|file| !may_import_all(file)).flat_map(check).collect()
 }
 
-/// Finds dependencies that would make an edit rebuild too much: roles need only the types, and only the programs need the tool.
+/// The crates in the folder of the node, except the two that roles may use.
+fn inner_crates_of_node() -> Vec<String> {
+    let files = super::tracked_files::tracked_files().iter();
+    let folders = files.filter_map(|file| file.path.strip_prefix("hivemind-node/")?.strip_suffix("/Cargo.toml"));
+    folders.filter(|folder| !["api", "client"].contains(folder)).map(|folder| format!("hivemind-{folder}")).collect()
+}
+
+/// Finds dependencies that would make an edit rebuild too much. Roles need only the types, `api` and `client`. Only the programs need the
+/// tool, and the tool does not need the server.
 fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
+    let inner_crates = inner_crates_of_node();
+    let mut not_for_roles = vec!["hivemind-core", "hivemind-records", "hivemind-node"];
+    not_for_roles.extend(inner_crates.iter().map(String::as_str));
     let check = |file: &File| {
         let forbidden: &[&str] = match file.path.as_str() {
             "hivemind-node/Cargo.toml" | "Cargo.toml" => &[],
-            path if path.starts_with("roles/") => {
-                &["hivemind-core", "hivemind-records", "hivemind-runtime", "hivemind-node", "hivemind-cli"]
-            }
+            path if path.starts_with("roles/") => &not_for_roles,
+            "hivemind-node/cli/Cargo.toml" => &["hivemind-node", "hivemind-server"],
             "hivemind-lite/Cargo.toml" => &["hivemind-node"],
             path if path.starts_with("hivemind-") => &["hivemind-node", "hivemind-cli"],
             _ => &[],
@@ -150,6 +160,13 @@ fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
         })
     };
     files.iter().filter(|file| file.path.ends_with("Cargo.toml")).flat_map(check).collect()
+}
+
+/// Finds items of the server that the tool could reach through the daemon.
+fn find_exports_of_server(files: &[File]) -> Vec<Finding> {
+    let is_export = |line: &str| line.contains("pub use hivemind_server");
+    let check = |file: &File| file.lines(rust_source::without_comments(file), "move what the tool needs out of the server", is_export);
+    rust_files_in(files, "hivemind-node/daemon/").flat_map(check).collect()
 }
 
 /// Finds uses of a word in the code of all files except `allowed_path`.
@@ -230,16 +247,29 @@ fn modules_do_not_import_each_other_in_a_circle() {
 }
 
 #[test]
-fn roles_need_only_the_types_and_only_the_programs_need_the_tool() {
+fn roles_the_tool_and_the_libraries_use_only_the_crates_that_they_may() {
     assert_rule_detects(
         find_forbidden_dependencies,
         &[
             ("roles/a/Cargo.toml", "hivemind-core.workspace = true\n"),
+            ("roles/a/Cargo.toml", "hivemind-pki.workspace = true\n"),
+            ("roles/support/a/Cargo.toml", "hivemind-services.workspace = true\n"),
+            ("hivemind-node/cli/Cargo.toml", "hivemind-server.workspace = true\n"),
             ("hivemind-lite/Cargo.toml", "hivemind-node = { workspace = true }\n"),
         ],
-        &[("roles/a/Cargo.toml", "hivemind-types.workspace = true\n[dev-dependencies]\nhivemind-node.workspace = true\n")],
+        &[("roles/a/Cargo.toml", "hivemind-client.workspace = true\n[dev-dependencies]\nhivemind-node.workspace = true\n")],
     );
     assert_no_findings(find_forbidden_dependencies);
+}
+
+#[test]
+fn the_daemon_passes_nothing_of_the_server_on() {
+    assert_rule_detects(
+        find_exports_of_server,
+        &[("hivemind-node/daemon/src/lib.rs", "pub use hivemind_server::listen;\n")],
+        &[("hivemind-node/daemon/src/lib.rs", "use hivemind_server::HttpSettings;\n")],
+    );
+    assert_no_findings(find_exports_of_server);
 }
 
 #[test]

@@ -1,10 +1,17 @@
 //! What the server and the clients of the HTTP API share: the JSON types, and the entries of the registry.
 //! `docs/reference/http.md` describes the API.
 
+mod anonymous;
 pub mod key_escape;
+pub mod legacy;
 pub mod model;
+pub mod origin;
 pub mod registry;
 pub mod text_table;
+mod time_text;
+
+pub use anonymous::Anonymous;
+pub use time_text::rfc3339;
 
 /// The default port of the HTTP API.
 pub const DEFAULT_HTTP_PORT: u16 = 6553;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use hivemind_server::legacy::{NAMES, names};
+use hivemind_api::legacy::{NAMES, add_to_json};
 use http::{HeaderMap, HeaderValue};
 
 /// Whether the command existed in the old version, and prints responses of a node.
@@ -26,6 +26,6 @@ pub(crate) fn add_former_names(json: String) -> serde_json::Result<String> {
         return Ok(json);
     }
     let mut value = serde_json::from_str(&json)?;
-    names::add_to_json(&mut value);
+    add_to_json(&mut value);
     Ok(value.to_string())
 }

@@ -2,8 +2,8 @@
 
 use std::time::SystemTime;
 
+use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
-use hivemind_server::rfc3339;
 
 use crate::error::CliError;
 

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use axum::http::HeaderMap;
+use hivemind_api::Anonymous;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::regions::StreamName;
 use hivemind_core::view::View;
@@ -32,7 +33,7 @@ use super::rate_limiter::RateLimiter;
 use super::record_reads::RecordReads;
 use super::request_id::RequestIdGenerator;
 use super::response_budget::ResponseBudget;
-use super::settings::{Anonymous, HttpSettings, LiteNodes, SettingsRequest};
+use super::settings::{HttpSettings, LiteNodes, SettingsRequest};
 
 /// The open files that streams leave to the rest of the node.
 const RESERVED_FILES: u64 = 2_048;

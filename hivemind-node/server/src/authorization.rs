@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, header};
+use hivemind_api::Anonymous;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::cluster_state::SecretStatus;
 use hivemind_core::groups::AccessError;
@@ -11,7 +12,6 @@ use hivemind_core::wire::access::{CredentialId, Label, Right};
 use hivemind_runtime::{CredentialSecret, NodeHandle};
 
 use super::api_error::ApiError;
-use super::settings::Anonymous;
 
 /// The credential whose secret a request presents, as the node knew it at one moment. The secret may have ended.
 #[derive(Clone)]

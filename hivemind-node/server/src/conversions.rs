@@ -3,15 +3,12 @@
 use axum::body::Bytes;
 use hivemind_api::model::MemberRef;
 use hivemind_core::ids::NodeId;
-use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_pki::Fingerprint;
 pub(super) use hivemind_services::catalog::{state, voting_status};
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 pub(super) fn member_ref(view: &View, node: NodeId) -> MemberRef {
     MemberRef { id: node.to_string(), name: view.cluster_state.member(node).map(|member| member.name.to_string()) }
@@ -32,10 +29,4 @@ pub(super) fn json_body<T: Serialize>(value: &T) -> Bytes {
 /// The fingerprint of a CA. Empty if its key has an unsupported type.
 pub(super) fn fingerprint(authority: &CertificateDer<'_>) -> String {
     Fingerprint::of_certificate(authority).map(|one| one.to_string()).unwrap_or_default()
-}
-
-/// A time in UTC (RFC 3339), to the second. Empty after the year 9999.
-pub fn rfc3339(at: Timestamp) -> String {
-    let time = i64::try_from(at.0 / 1000).ok().and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
-    time.and_then(|time| time.format(&Rfc3339).ok()).unwrap_or_default()
 }

@@ -5,6 +5,7 @@
 
 use std::time::{Duration, SystemTime};
 
+use hivemind_api::rfc3339;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
@@ -14,7 +15,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use crate::app_state::AppState;
-use crate::conversions::{fingerprint, rfc3339};
+use crate::conversions::fingerprint;
 use crate::use_reports;
 
 /// An end is near in the last quarter of its period, but at most this long before: 14 days.

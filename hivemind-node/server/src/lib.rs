@@ -56,11 +56,14 @@ mod use_reports;
 mod write_timeout;
 
 pub use app_state::raise_file_limit;
-pub use conversions::rfc3339;
-pub use origin_check::is_same_origin;
 pub use own_certificate::CertificateFiles;
-pub use routes::{document, region_plans};
-pub use server::{HttpBindError, HttpListener, HttpServer, listen, listen_early, web_hook_settings};
-pub use settings::{Anonymous, HttpLimits, HttpSettings, LiteNodes, SettingsRequest};
-pub use tls::accepts_remote_clients;
+pub use routes::document;
+pub use server::{HttpBindError, HttpListener, HttpServer, web_hook_settings};
+pub use settings::{HttpLimits, HttpSettings, LiteNodes, SettingsRequest};
 pub use unix_socket::UnixSocketError;
+
+// Version 0.1.1 has exported these from here.
+pub use hivemind_api::origin::is_same_origin;
+pub use hivemind_api::{Anonymous, rfc3339};
+pub use hivemind_net::{accepts_remote_clients, listen, listen_early};
+pub use hivemind_services::region_copies::region_plans;

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderName, Request, Uri, Version, header};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_api::origin::{is_cross_site, is_same_origin};
 
 use super::api_error::ApiError;
 use super::authorization::bearer;
@@ -16,13 +17,6 @@ const FORWARDING_HEADERS: [HeaderName; 3] = [header::FORWARDED, HeaderName::from
 /// Whether a proxy forwarded the request and says so. Some proxies do not.
 pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
     FORWARDING_HEADERS.iter().any(|name| headers.contains_key(name))
-}
-
-/// Whether a request is from a page with exactly the address that it asks, or from no page. Another port is another origin.
-pub fn is_same_origin(headers: &HeaderMap) -> bool {
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let is_own = |origin: &str| origin.split_once("://").is_some_and(|(_, address)| Some(address) == host);
-    headers.get_all(header::ORIGIN).iter().all(|origin| origin.to_str().is_ok_and(is_own)) && !is_cross_site(headers)
 }
 
 /// Rejects a request that names another host or comes from another site. `allowed_hosts` are additional names of this computer.
@@ -83,13 +77,6 @@ fn may_write(headers: &HeaderMap, allowed_hosts: &[String]) -> bool {
     let host = origin.as_ref().and_then(Uri::host);
     let is_of_proxy = host.is_some_and(|host| allowed_hosts.iter().any(|name| name.eq_ignore_ascii_case(host)));
     is_same_origin(headers) || (is_of_proxy && bearer(headers).is_some())
-}
-
-/// Whether the browser reports that a page of another site made the request. A `no-cors` request has no `Origin`, but has these headers
-/// (<https://www.w3.org/TR/fetch-metadata/>). A link that a person follows is allowed.
-fn is_cross_site(headers: &HeaderMap) -> bool {
-    let has = |name: &str, value: &str| headers.get_all(name).iter().any(|found| found.as_bytes().eq_ignore_ascii_case(value.as_bytes()));
-    has("sec-fetch-site", "cross-site") && !(has("sec-fetch-mode", "navigate") && has("sec-fetch-dest", "document"))
 }
 
 fn is_this_host(authority: &Authority, allowed_hosts: &[String]) -> bool {

@@ -8,6 +8,7 @@ use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
 use axum::response::{IntoResponse as _, Response};
+use hivemind_api::Anonymous;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::RoleApi;
 use hivemind_services::web_hooks::REVISION_HEADER;
@@ -27,7 +28,6 @@ use super::request_id::REQUEST_ID;
 use super::request_log::RequestLog;
 use super::response::{EVENT_STREAM_TYPE, EndsConnection};
 use super::response_budget::Reservation;
-use super::settings::Anonymous;
 use super::{body, header_limits, origin_check};
 use crate::role_requests;
 

@@ -4,12 +4,13 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
 use hivemind_api::STALE_SINCE;
+use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use serde::Serialize;
 
 use super::app_state::AppState;
-use super::conversions::{json_body, rfc3339};
+use super::conversions::json_body;
 
 /// The position of the event log that the response reflects.
 pub(super) const POSITION: HeaderName = HeaderName::from_static("hivemind-position");

@@ -8,14 +8,13 @@ use std::time::Duration;
 
 use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
-use hivemind_net::create_socket;
+use hivemind_net::{accepts_remote_clients, listen, listen_early};
 use hivemind_runtime::NodeHandle;
 use hivemind_services::timeline::{JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
 use hivemind_services::{history, revoked_services};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use hyper_util::service::TowerToHyperService;
-use socket2::Socket;
 use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -27,7 +26,7 @@ use super::credential_uses::CredentialUses;
 use super::own_certificate::CertificateFiles;
 use super::router::router;
 use super::settings::{HttpSettings, LiteNodes, SettingsRequest};
-use super::tls::{TlsHandshaker, accepts_remote_clients};
+use super::tls::TlsHandshaker;
 use super::unix_socket::{UnixSocket, UnixSocketError};
 use super::{end_dates, use_reports};
 use crate::request_pipeline::Api;
@@ -253,38 +252,6 @@ pub fn web_hook_settings(settings: &HttpSettings) -> DelivererSettings {
     let main = (if settings.tls.is_some() { "https" } else { "http" }, settings.listen);
     let own_api = [main].into_iter().chain(settings.plaintext.iter().map(|address| ("http", *address))).collect();
     DelivererSettings { park_after: settings.park_web_hooks_after, own_ports, own_api }
-}
-
-/// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound
-/// again as soon as the server has stopped.
-pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
-    start_listening(&socket, address)?;
-    TcpListener::from_std(socket.into())
-}
-
-/// Like [`listen`], but the address need not exist yet. For example, the bridge for containers may be created after the start of the node.
-pub fn listen_early(address: SocketAddr) -> io::Result<TcpListener> {
-    let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
-    if address.is_ipv6() {
-        socket.set_freebind_v6(true)?
-    } else {
-        socket.set_freebind_v4(true)?
-    }
-    start_listening(&socket, address)?;
-    TcpListener::from_std(socket.into())
-}
-
-fn start_listening(socket: &Socket, address: SocketAddr) -> io::Result<()> {
-    if address.is_ipv6() {
-        // IPv4 has its own listener, so `::` must not accept it too.
-        socket.set_only_v6(true)?;
-    }
-    socket.set_reuse_address(true)?;
-    socket.set_nonblocking(true)?;
-    socket.bind(&address.into())?;
-    // Thousands of watchers connect at once after a restart.
-    socket.listen(4096)
 }
 
 /// A running HTTP server. Dropping it stops it without waiting.

@@ -5,37 +5,14 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_api::model::{DaemonSettings, Reloaded};
+use hivemind_api::{Anonymous, DEFAULT_HTTP_PORT};
 use hivemind_client::BoxFuture;
 use hivemind_core::role::{MetricsReader, RoleSpec};
-use hivemind_core::wire::access::Right;
 use hivemind_runtime::NodeHandle;
 use tokio::sync::oneshot;
 
 use super::tls;
-
-/// What clients without a credential may do from the same computer.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Anonymous {
-    /// Nothing: each request needs a credential.
-    None,
-    /// Read the state of the cluster, and all records.
-    #[default]
-    Read,
-    /// Also write records, make dry runs of changes, and report the health of services.
-    Write,
-}
-
-impl Anonymous {
-    pub(super) fn right(self) -> Option<Right> {
-        match self {
-            Anonymous::None => None,
-            Anonymous::Read => Some(Right::Read),
-            Anonymous::Write => Some(Right::Write),
-        }
-    }
-}
 
 /// Settings of an HTTP server.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
 //! TLS for HTTP with the node's own certificate, and the limits of handshakes.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -95,9 +95,4 @@ impl TlsHandshaker {
         };
         timeout(self.timeout, handshake).await.unwrap_or(Err(TlsHandshakeError::Timeout))
     }
-}
-
-/// Whether other computers can connect to this listen address.
-pub fn accepts_remote_clients(listen: SocketAddr) -> bool {
-    !listen.ip().to_canonical().is_loopback()
 }

@@ -31,11 +31,9 @@ fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics
         today(list, "api eu1 /openapi.json").replace("/api/v1/ca", "/api/v1/authority").replace("members/{name}/history", "why/{name}")
     };
     assert_eq!(RELEASE.missing_lines("routes.txt", &former("routes")), NOTHING);
-    let translations = [
-        include_str!("../../../hivemind-node/server/src/legacy/names.rs"),
-        include_str!("../../../hivemind-node/api/src/model/actions.rs"),
-    ]
-    .concat();
+    let translations =
+        [include_str!("../../../hivemind-node/api/src/legacy.rs"), include_str!("../../../hivemind-node/api/src/model/actions.rs")]
+            .concat();
     let is_translated = |line: &String| {
         let mut names = line.split([' ', '.', '[', '"']).skip_while(|word| !word.starts_with('/')).skip(1);
         names.any(|name| !name.is_empty() && translations.contains(&format!("\"{name}\"")))

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use hivemind_sections::Url;
+
 /// Stands for the user name and password of a URL.
 pub const HIDDEN: &str = "***";
 
@@ -17,19 +19,10 @@ pub struct Endpoint {
 impl Endpoint {
     /// Parses an endpoint. `None` if the text does not name a host.
     pub fn parse(text: &str) -> Option<Self> {
-        let (scheme, (start, at)) = (text.split_once("://").map(|(scheme, _)| scheme), credentials_of(text));
-        let address = text[at.map_or(start, |at| at + 1)..].split(['/', '?', '#']).next()?;
-        let (host, port) = match address.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            Some((host, "")) => (host, None),
-            Some((host, port)) => (host, Some(port.strip_prefix(':')?)),
-            // More than one colon: an IPv6 address without brackets.
-            None if address.matches(':').count() > 1 => (address, None),
-            None => address.split_once(':').map_or((address, None), |(host, port)| (host, Some(port))),
-        };
-        let port = match port {
-            Some(port) => Some(port.parse().ok()?),
-            None => scheme.and_then(default_port),
-        };
+        let (start, at) = credentials_of(text);
+        let address = Url::without_scheme(&text[at.map_or(start, |at| at + 1)..]);
+        let host = address.host();
+        let port = address.port().ok()?.or(Url::split(text).default_port());
         let is_valid = !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c.is_control() || c == '@');
         is_valid.then(|| Endpoint { host: host.to_owned(), port })
     }
@@ -37,8 +30,9 @@ impl Endpoint {
     /// Whether a text is a URL, or an address with a port. A URL may have no host: `unix:///run/dm.sock`.
     pub(super) fn is_valid(text: &str) -> bool {
         let endpoint = Endpoint::parse(text).filter(|endpoint| !endpoint.host.parse().is_ok_and(|address: IpAddr| address.is_multicast()));
-        match text.split_once("://") {
-            Some((_, rest)) => rest.starts_with('/') || endpoint.is_some(),
+        let url = Url::split(text);
+        match url.scheme() {
+            Some(_) => (url.authority().is_empty() && url.rest().starts_with('/')) || endpoint.is_some(),
             None => endpoint.is_some_and(|endpoint| endpoint.port.is_some()),
         }
     }
@@ -57,7 +51,7 @@ impl Endpoint {
 pub fn hide_password(endpoint: &str) -> String {
     let (start, at) = credentials_of(endpoint);
     // `amqp://user:12/34@host` looks like a port and a path. Only the paths of HTTP are likely to have an `@`.
-    let is_web = endpoint.split_once("://").is_some_and(|(scheme, _)| default_port(scheme).is_some());
+    let is_web = Url::split(endpoint).default_port().is_some();
     let path = endpoint[start..].split(['?', ';']).next().unwrap_or_default();
     let first = path.split('/').next().unwrap_or_default();
     let has_user_and_port = first.rsplit_once('@').is_some_and(|(_, address)| address.contains(':'));
@@ -84,9 +78,9 @@ pub(super) fn hide_password_parameter(endpoint: &str) -> String {
 
 /// The position after the scheme of an endpoint, and the position of the `@` after its user name and password.
 fn credentials_of(endpoint: &str) -> (usize, Option<usize>) {
-    let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
-    let end = endpoint[start..].find(['/', '?', '#']).map_or(endpoint.len(), |end| start + end);
-    let authority = &endpoint[start..end];
+    let url = Url::split(endpoint);
+    let authority = url.authority();
+    let start = endpoint.len() - url.rest().len() - authority.len();
     // If no port follows the colon, a password does, which has a `/`, `?` or `#`.
     let has_no_port = authority.rsplit_once(':').is_some_and(|(_, port)| !port.contains(['@', ']']) && port.parse::<u16>().is_err());
     (start, if has_no_port { &endpoint[start..] } else { authority }.rfind('@').map(|at| start + at))
@@ -99,11 +93,6 @@ pub(super) fn with_local_host(text: &str, host: &str) -> Option<String> {
     let (before, rest) = text.split_at(at.map_or(start, |at| at + 1));
     let brackets = if rest.starts_with('[') { 2 } else { 0 };
     Some(format!("{before}{host}{}", rest.get(local.host.len() + brackets..)?))
-}
-
-fn default_port(scheme: &str) -> Option<u16> {
-    let known = [("http", 80), ("https", 443), ("ws", 80), ("wss", 443)];
-    known.into_iter().find(|(name, _)| scheme.eq_ignore_ascii_case(name)).map(|(_, port)| port)
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ pub(crate) async fn ui(client: ApiClient, args: &UiArgs, printer: &Printer) -> R
     let access: OwnAccess = client.get("/api/v1/access").await?;
     let wanted = SocketAddr::from((Ipv4Addr::LOCALHOST, args.port.unwrap_or(0)));
     let taken = |error| CliError::Refused(format!("cannot listen on {wanted}: {error}; choose another --port"));
-    let listener = hivemind_server::listen(wanted).map_err(taken)?;
+    let listener = hivemind_net::listen(wanted).map_err(taken)?;
     let (address, secret) = (listener.local_addr().map_err(taken)?, || random_id().map(|id| format!("{id:032x}")));
     let proxy =
         Arc::new(Proxy { client, port: address.port(), link_secret: secret()?, is_link_used: AtomicBool::new(false), pass: secret()? });
@@ -112,7 +112,7 @@ impl Proxy {
     async fn answer(&self, request: Request<Incoming>) -> Result<Answer, (StatusCode, String)> {
         let (head, body) = request.into_parts();
         let is_host = |name: &str| head.headers.get(header::HOST).is_some_and(|host| *host == format!("{name}:{}", self.port));
-        if !(is_host("127.0.0.1") || is_host("localhost")) || !hivemind_server::is_same_origin(&head.headers) {
+        if !(is_host("127.0.0.1") || is_host("localhost")) || !hivemind_api::origin::is_same_origin(&head.headers) {
             return Err((StatusCode::FORBIDDEN, "only the console at the printed address can use `hivemind ui`".to_owned()));
         }
         let path = head.uri.path();

@@ -4,10 +4,10 @@ use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunRef, RunTarget, RunTargetState, Runs};
+use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
 use hivemind_core::time::Timestamp;
-use hivemind_server::rfc3339;
 
 use super::command_line::command_text;
 use super::output_lines::OutputLines;

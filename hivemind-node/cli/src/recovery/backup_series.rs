@@ -6,9 +6,9 @@ use std::fs::{self, DirEntry, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use hivemind_api::rfc3339;
 use hivemind_core::ids::ClusterId;
 use hivemind_core::time::Timestamp;
-use hivemind_server::rfc3339;
 use hivemind_storage::checksummed_file::{FileKind, stated_size};
 
 use super::backup_encryption::is_encrypted;

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::GroupId;
@@ -10,7 +11,6 @@ use hivemind_core::machine::Backup;
 use hivemind_core::size_text;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::{GLOBAL, RegionState};
-use hivemind_server::rfc3339;
 use serde::Serialize;
 
 use super::backup_encryption::DecryptionArgs;

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
+use hivemind_api::rfc3339;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::DecodedBackup;
@@ -16,7 +17,7 @@ use hivemind_pki::CertificateAuthority;
 use hivemind_runtime::backup::{BackupFile, RestoredVoter};
 use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
 use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
-use hivemind_server::{region_plans, rfc3339};
+use hivemind_services::region_copies::region_plans;
 use hivemind_storage::DataFolderSetup;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;

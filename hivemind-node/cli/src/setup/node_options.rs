@@ -15,7 +15,7 @@ use hivemind_daemon::roles::{DNS_PORT, DNS_ROLE, FIRST_NODE_ROLE};
 use hivemind_daemon::settings_file::{
     AddressChoice, Assignment, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, EffectiveSettings, NodeSettings, SettingsSources, parse_address,
 };
-use hivemind_server::accepts_remote_clients;
+use hivemind_net::accepts_remote_clients;
 
 use super::installed_service::InstalledService;
 use crate::error::CliError;

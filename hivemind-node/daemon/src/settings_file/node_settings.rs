@@ -6,13 +6,14 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use hivemind_api::Anonymous;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 use hivemind_core::wire::command::MAX_RESTART_GRACE;
 use hivemind_core::wire::region::RegionName;
+use hivemind_net::accepts_remote_clients;
 use hivemind_runtime::{DEFAULT_PORT, Seed, SeedError};
-use hivemind_server::{Anonymous, accepts_remote_clients};
 use hivemind_services::syslog::{SyslogServer, SyslogSource, SyslogTable, parse_list};
 use http::uri::Authority;
 

@@ -1,15 +1,11 @@
 //! Serves the former routes, and adds the former names to responses.
 
-pub mod names;
-
 use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::Request;
-use axum::http::{HeaderName, HeaderValue, Uri, header};
+use axum::http::{HeaderValue, Uri, header};
 use axum::response::Response;
+pub use hivemind_api::legacy::{self as names, NAMES};
 use serde_json::Value;
-
-/// In a request: the client wants only today's names. In its response: other clients get the former names too.
-pub const NAMES: HeaderName = HeaderName::from_static("hivemind-names");
 
 /// The operations that the old version had too. `*` stands for one segment of the path after `/api/v1/`.
 const OLD_OPERATIONS: &str = "admitted ca ca/retire ca/rotate configs configs/* credentials credentials/*/revoke events features \

@@ -2,13 +2,14 @@
 
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
+use hivemind_api::origin::is_same_origin;
 use hivemind_core::wire::grants::Right;
 use serde_json::Value;
 
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::request_context::RequestContext;
-use crate::{origin_check, response};
+use crate::response;
 
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read::<Value>("/lite/nodes", "listNodes", "The nodes of this process").handled_by(|request| Box::pin(nodes(request, None))),
@@ -19,7 +20,7 @@ pub(crate) const ROUTES: &[Route] = &[
 ];
 
 async fn nodes(request: &RequestContext, change: Option<(&str, &str)>) -> Result<Response, ApiError> {
-    if !origin_check::is_same_origin(&request.headers) {
+    if !is_same_origin(&request.headers) {
         return Err(ApiError::new(ApiErrorKind::ForeignOrigin, "only the console of this address can use this path"));
     }
     let lite = request.app.lite.as_ref().and_then(std::sync::Weak::upgrade);

@@ -46,7 +46,6 @@ use crate::operation::{Operation, Route};
 use crate::{openapi, response};
 pub(super) use access::record_request;
 pub(super) use records::retries;
-pub use region_recovery::region_plans;
 
 static RESOURCES: &[&[Route]] = &[
     access::ROUTES,

@@ -2,11 +2,11 @@
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, MemberProblem, Problem, Problems};
+use hivemind_api::rfc3339;
 use hivemind_core::problem;
 use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
-use crate::conversions::rfc3339;
 use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 

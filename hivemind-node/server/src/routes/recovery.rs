@@ -16,10 +16,11 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::RecoveryStatement;
 use hivemind_runtime::enroll::{ClusterStatus, ask_members};
+use hivemind_services::region_copies::region_plans;
 use tokio::time::{Instant, timeout_at};
 
 use super::changes::{commit, view_for_dry_run};
-use super::region_recovery::{all_copies, region_plans};
+use super::region_recovery::all_copies;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
 use crate::operation::{Operation, Route};

@@ -3,20 +3,20 @@
 use std::cmp::Reverse;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Region, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody};
+use hivemind_api::model::{ApiErrorKind, Region, RegionCopies, RegionCopy, RegionRecoveryBody};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
-use hivemind_core::machine::{CopyInfo, HostCopies, region_outlooks};
+use hivemind_core::machine::HostCopies;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::enroll::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
+use hivemind_services::region_copies::describe_copy;
 use tokio::time::timeout_at;
 
 use super::regions::{REGION_NAME, created_region, find, propose, region_name};
 use crate::api_error::ApiError;
-use crate::conversions::rfc3339;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{Parameter, Rule};
 use crate::request_context::RequestContext;
@@ -51,7 +51,7 @@ async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
     let (hosts, silent) = all_copies(request, &view).await?;
     let mut copies: Vec<_> = hosts.iter().flat_map(|host| host.copies.iter().map(move |copy| (&host.host, copy))).collect();
     copies.sort_by_key(|(host, copy)| (copy.region.clone(), Reverse((copy.group, copy.revision, copy.end.time)), *host));
-    let copies = copies.into_iter().map(|(host, copy)| to_model(host, copy)).collect();
+    let copies = copies.into_iter().map(|(host, copy)| describe_copy(host, copy)).collect();
     request.respond(&view, &RegionCopies { copies, silent_hosts: silent.iter().map(|member| member.name.to_string()).collect() })
 }
 
@@ -66,7 +66,7 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
         return Err(ApiError::new(ApiErrorKind::Conflict, "its region uses this copy; only a copy that is set aside can be deleted"));
     }
     tracing::warn!(copy = copy.id(), "deleted a copy of a region over HTTP");
-    request.respond(&view, &to_model(&own.host, copy))
+    request.respond(&view, &describe_copy(&own.host, copy))
 }
 
 async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> {
@@ -91,16 +91,6 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
         return Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail));
     };
     request.respond(&view, &created_region(&view, find(request, &view, &name)?.1))
-}
-
-/// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts that answer.
-pub fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPlan> {
-    let plans = region_outlooks(state, hosts).into_iter().map(|outlook| RegionPlan {
-        name: outlook.region.map(String::from),
-        continues_on: outlook.continues_on.iter().map(ToString::to_string).collect(),
-        newest_copy: outlook.newest.map(|(host, copy)| to_model(&host, &copy)),
-    });
-    plans.collect()
 }
 
 /// The copies of this host and of the others, and the members that do not answer.
@@ -136,11 +126,6 @@ async fn copies_of_released_hosts(request: &RequestContext, view: &View, name: &
     let members = likely_hosts_of_copies(&view.cluster_state).into_iter().filter(|member| member.features.is_empty());
     let generation = view.cluster_state.epoch().generation;
     ask_for_copies_of_group(&request.app.handle.identity(), members.collect(), (group, name), generation).await.unwrap_or_default()
-}
-
-pub(super) fn to_model(host: &NodeName, copy: &CopyInfo) -> RegionCopy {
-    let (region, time) = (copy.region.clone().map(String::from), rfc3339(copy.end.time));
-    RegionCopy { id: copy.id(), region, host: host.to_string(), set_aside: !copy.is_in_use, revision: copy.revision, time }
 }
 
 fn stopped() -> ApiError {

@@ -4,6 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use axum::response::Response;
 use hivemind_api::model::{Certificate, Condition, MemberRef, Phase, Role, Status, TableCopy};
+use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
 use hivemind_core::{machine, view};
 use hivemind_pki::Validity;
@@ -11,7 +12,7 @@ use hivemind_runtime::{CopyStatus, RoleReport};
 
 use super::problems::problem_json;
 use crate::api_error::ApiError;
-use crate::conversions::{member_ref, rfc3339, voting_status};
+use crate::conversions::{member_ref, voting_status};
 use crate::openapi::VERSION;
 use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
+use hivemind_api::rfc3339;
 use hivemind_core::ids::{PublicKey, SectionKind};
 use hivemind_core::role::RoleSpec;
 use hivemind_core::view::View;
@@ -20,7 +21,6 @@ use super::changes::{created, created_or_dry_run, dry_run_result, parse_grants, 
 use super::lists::only_voters_know;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
-use crate::conversions::rfc3339;
 use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, ResponseBody, Route};
 use crate::parameter::{Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};

@@ -5,6 +5,7 @@ mod fair_slot_pool;
 #[cfg(feature = "http")]
 pub mod http;
 mod ipv4_fallback;
+mod listener;
 mod local_address;
 mod source_network;
 pub mod tcp_table;
@@ -14,5 +15,6 @@ mod tls;
 pub use connect::{connect, connect_to, lookup};
 pub use fair_slot_pool::{FairSlotPool, PoolSlot};
 pub use ipv4_fallback::{create_socket, has_ipv6};
+pub use listener::{accepts_remote_clients, listen, listen_early};
 pub use local_address::{is_local_address, is_local_in_scope, is_private};
 pub use source_network::source_network;

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 
+use hivemind_api::Anonymous;
 use hivemind_api::model::Status;
 use hivemind_core::keys::Keys as _;
 use hivemind_daemon::roles::is_own_address;
 use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_net::{listen as listen_http, listen_early};
 use hivemind_pki::NodeIdentity;
 use hivemind_runtime::Seed;
 use hivemind_runtime::enroll::{EnrollError, check_reachable, own_addresses, renew_certificate};
-use hivemind_server::{Anonymous, listen as listen_http, listen_early};
 use hivemind_storage::read_last_members;
 use hivemind_transport::{has_small_mtu, open_udp_socket};
 use tokio::task::JoinSet;

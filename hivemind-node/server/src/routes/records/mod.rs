@@ -21,7 +21,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
 use hivemind_client::later::{ANONYMOUS, LaterAnswer, LaterCommand, LaterQuery, LeftOut};
-use hivemind_client::{BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, Records, RegionClient, Written, idempotency_key};
+use hivemind_client::{
+    BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records, RegionClient, WatchCursor, Written,
+    idempotency_key,
+};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
@@ -319,6 +322,14 @@ struct Selection {
 impl Selection {
     async fn read(&self, client: &RegionClient, from: ReadStart, wait: bool, consistency: Consistency) -> Result<Records, ClientError> {
         client.records(&self.query(from, wait), consistency).await
+    }
+
+    fn cursor_after(&self, revision: Revision) -> WatchCursor {
+        WatchCursor::new(self.records(), ReadStart::After(revision))
+    }
+
+    fn records(&self) -> RecordSelection {
+        RecordSelection::new(self.stream.clone(), self.filter.clone())
     }
 
     fn query(&self, from: ReadStart, wait: bool) -> RegionQuery {

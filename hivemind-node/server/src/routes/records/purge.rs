@@ -10,6 +10,7 @@ use hivemind_client::later::LaterCommand;
 use hivemind_core::regions::{RegionResult, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
+use hivemind_services::region_copies::describe_copy;
 use tokio::time::Instant;
 
 use super::keys::KEY;
@@ -19,7 +20,7 @@ use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
 use crate::request_context::RequestContext;
-use crate::routes::region_recovery::{all_copies, to_model};
+use crate::routes::region_recovery::all_copies;
 
 /// After this time, a request begins no further step.
 const WORK_TIME: Duration = Duration::from_secs(3);
@@ -62,7 +63,7 @@ async fn add_copies(request: &RequestContext, view: &View, purged: &mut PurgedKe
         ApiError::new(ApiErrorKind::OutcomeUnknown, format!("the key is purged, but the set-aside copies are unknown: {}", error.detail))
     })?;
     let region = request.options.region.as_str();
-    let copies = hosts.iter().flat_map(|host| host.copies.iter().map(|copy| to_model(&host.host, copy)));
+    let copies = hosts.iter().flat_map(|host| host.copies.iter().map(|copy| describe_copy(&host.host, copy)));
     // A copy without a name may be of this region.
     purged.set_aside_copies = copies.filter(|copy| copy.set_aside && copy.region.as_deref().is_none_or(|name| name == region)).collect();
     purged.silent_hosts = silent.iter().map(|member| member.name.to_string()).collect();

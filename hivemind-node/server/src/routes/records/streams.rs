@@ -4,8 +4,8 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written};
+use hivemind_client::ClientError;
 use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, ReadStart, RegionCommand, RegionError, Revision, StreamConfig, StreamName, StreamStatus, Subject,
 };
@@ -208,11 +208,12 @@ async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Respo
     // The first read checks the position, also for a client that does not wait. An unknown one is a gap.
     let waiting = Waiting::start(request, async { true }).await?;
     let mut page = region.read_first(&selection, from).await?;
-    while page.records.is_empty() && !page.has_gap {
-        let next = selection.read(&region.client, ReadStart::After(page.through), true, Consistency::Stale);
-        match waiting.wait_for(request, next).await {
+    if page.records.is_empty() && !page.has_gap {
+        let mut cursor = selection.cursor_after(page.through);
+        match waiting.wait_for(request, cursor.wait(&region.client, selection.limit as u32)).await {
             Some(next) => page = next.map_err(api_error)?,
-            None => break,
+            // Records of other subjects may have moved the position.
+            None => page.through = cursor.position().unwrap_or(page.through),
         }
     }
     let after = match from {

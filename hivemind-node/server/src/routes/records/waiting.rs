@@ -63,19 +63,11 @@ impl Waiting {
         region: &RegionAccess<'_>,
         stream: &StreamName,
         filter: &SubjectFilter,
-        mut after: Revision,
+        after: Revision,
     ) -> bool {
         let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
-        let changed = async {
-            loop {
-                match selection.read(&region.client, ReadStart::After(after), true, Consistency::Stale).await {
-                    Ok(records) if records.records.is_empty() && !records.has_gap => after = records.through,
-                    // The next read reports the error.
-                    Ok(_) | Err(_) => return,
-                }
-            }
-        };
-        self.wait_for(region.request, changed).await.is_some()
+        // The next read reports an error.
+        self.wait_for(region.request, selection.cursor_after(after).wait(&region.client, 1)).await.is_some()
     }
 
     /// Waits for `event`. Returns `None` if the time is over, if the position is unknown, or if the server stops.

@@ -13,7 +13,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Written};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
-use hivemind_client::{ClientError, NodeSide as _};
+use hivemind_client::{ClientError, KeyPages, NodeSide as _, RecordSelection};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionCommand, RegionQuery, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
@@ -125,16 +125,10 @@ impl<'a> RegistryAccess<'a> {
             waiting.until_changed(&self.region, &self.table, &filter, options.after_revision).await;
         }
         let mut list = List { records: Vec::new(), through: Revision(0) };
-        let (mut after, mut bytes) = (None, 0);
+        let mut pages = KeyPages::new(RecordSelection::new(self.table.clone(), filter.clone()));
+        let mut bytes = 0;
         loop {
-            let query = RegionQuery::Newest {
-                stream: self.table.clone(),
-                filter: filter.clone(),
-                prefix: String::new(),
-                after: after.take(),
-                limit: u32::MAX,
-            };
-            let page = match none_without_table(self.region.records(&query).await)? {
+            let page = match none_without_table(self.region.records(&pages.query(u32::MAX)).await)? {
                 Some(page) => page,
                 None if self.wait_for_table(&waiting).await => continue,
                 None => return Ok(list),
@@ -148,15 +142,14 @@ impl<'a> RegistryAccess<'a> {
                 );
                 return Err(ApiError::new(ApiErrorKind::Conflict, detail));
             }
-            // A change after the first page may be missing in it.
-            list.through = if list.records.is_empty() { page.through } else { list.through };
+            pages.advance(&page);
+            list.through = pages.through().unwrap_or_default();
             list.records.extend(page.records);
-            if !page.has_more {
+            if pages.is_complete() {
                 list.through = self.known_revision(&filter).await.filter(|known| *known < list.through).unwrap_or(list.through);
                 return Ok(list);
             }
             self.request.reserve(LIST_MEMORY)?;
-            after = list.records.last().map(|last| last.subject.clone());
         }
     }
 

@@ -3,7 +3,11 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, Section as _, Service, ServiceSection};
+use http::HeaderName;
 use serde_json::{Map, Value, json};
+
+/// In a request: the client wants only today's names. In its response: other clients get the former names too.
+pub const NAMES: HeaderName = HeaderName::from_static("hivemind-names");
 
 /// Fields: today's name, the former one, and another field that an object must have for the former one to apply.
 const FIELDS: &[(&str, &str, Option<&str>)] = &[
@@ -166,7 +170,7 @@ fn quoted(text: &[u8]) -> String {
 }
 
 /// Adds the former names to one server-sent event. An event with a former name is sent under both names.
-pub(super) fn add_to_event(event: &str) -> Option<String> {
+pub fn add_to_event(event: &str) -> Option<String> {
     let (head, data) = event.split_once("\ndata: ")?;
     let mut data: Value = serde_json::from_str(data).ok()?;
     add_to_json(&mut data);
@@ -177,7 +181,7 @@ pub(super) fn add_to_event(event: &str) -> Option<String> {
 }
 
 /// Adds the former metrics to the text for Prometheus.
-pub(super) fn add_to_metrics(text: &str) -> String {
+pub fn add_to_metrics(text: &str) -> String {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     for (today, former) in METRICS {
         let name_of =
