@@ -6,7 +6,9 @@ const FIRST_SYMBOL = 0x2400;
 /** @param {string} text @param {RegExp} reservedPart */
 function stored(text, reservedPart) {
   const mark = text.startsWith(PROTECTED) ? PROTECTED : "";
-  const symbols = [...text.slice(mark.length)].map((char) => (char <= " " ? String.fromCharCode(FIRST_SYMBOL + char.charCodeAt(0)) : char));
+  const symbols = Array.from(text.slice(mark.length), (char) =>
+    char <= " " ? String.fromCharCode(FIRST_SYMBOL + char.charCodeAt(0)) : char,
+  );
   return symbols.length ? mark + symbols.join("").replace(reservedPart, "$&∅") : mark;
 }
 

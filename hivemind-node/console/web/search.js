@@ -30,7 +30,9 @@ export function openSearch(pages) {
   const loadKeys = () =>
     load(
       "keys",
-      get(v1(["folder"], { prefix: storedPrefix(text), limit: 100, consistency: "local" }), signal).then(({ names }) => names.map(writtenKey)),
+      get(v1(["folder"], { prefix: storedPrefix(text), limit: 100, consistency: "local" }), signal).then((folder) =>
+        folder.names.map(writtenKey),
+      ),
     );
   const result = (/** @type {string} */ kind, /** @type {string} */ label, /** @type {string} */ url) =>
     h("a", { key: url, href: url, onclick: () => dialog.close() }, label, h("span.note", {}, kind));

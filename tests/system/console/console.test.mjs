@@ -87,6 +87,17 @@ story("an edit keeps the line ends and the lifetime of a key", "#/keys", async (
   assert.deepEqual([text, expires_ms > 0], ["a\r\nc", true]);
 });
 
+story("an imported key is found and shown as it was written", "#/keys", async (page) => {
+  const key = "/my shop/*/";
+  const file = join(cluster.folder, "keys.json");
+  writeFileSync(file, JSON.stringify([{ key, value: btoa("imported") }]));
+  await tool("kv", "import", file);
+  await visit(page, `keys?name=${encodeURIComponent(key)}`);
+  await see(page, "+ imported");
+  await see(page, "(this folder)");
+  assert.doesNotMatch(await page.locator("body").innerText(), /[∅␠]/);
+});
+
 story("the output of a run arrives, and the run can be cancelled", "#/runs", async (page) => {
   const flag = join(cluster.folder, "flag");
   const id = await sendRun(cluster, "db1", `echo first; until [ -e ${flag} ]; do sleep 0.2; done; echo second; sleep 300`);
