@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use hivemind_client::percent_encoded;
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::host::{Host, free_port, send};
 use hivemind_test_support::http::send_request;
 use hivemind_test_support::process::Process;
 use hivemind_test_support::time_limit::TimedChild as _;
@@ -68,6 +68,8 @@ async fn each_reader_finds_a_key_as_it_was_written() {
             let output = run(&host, reader, key).success();
             assert!(output.contains(&quoted), "{reader}, {quoted}: {output}");
         }
+        let listed = send(&host, "GET", &format!("/api/v1/kv?prefix={}", percent_encoded(key)), "");
+        assert!(listed.contains(r#""text":"3""#), "{quoted}: {listed}");
         assert_eq!(first_watched(&host, key)["subject"], key);
         let steps = json!({ "steps": [{ "action": "get", "key": key }, { "action": "list", "key": key }] });
         let found = host.hivemind_with_input(&["kv", "transaction", "--json"], steps.to_string()).success();

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_api::key_escape::stored_prefix;
 use hivemind_api::model::TimelineEntry;
 use hivemind_api::{DEFAULT_HTTP_PORT, DURATION_PATTERN, LIFETIME_PATTERN, START_PATTERN};
 use hivemind_core::duration_text;
@@ -231,7 +232,8 @@ fn prefix(text: &str) -> Result<String, String> {
     if text.chars().count() > Subject::MAX_LEN {
         return Err(format!("is longer than {} characters", Subject::MAX_LEN));
     }
-    Ok(text.to_owned())
+    // No stored key has a space or an empty part, so such a prefix would select nothing.
+    Ok(stored_prefix(text))
 }
 
 fn filter(text: &str) -> Result<SubjectFilter, String> {

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_api::key_escape::unescape;
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
 use hivemind_client::later::{ChangeQuery, Changes, LaterAnswer, LaterQuery, Moment, SESSIONS_TABLE};
 use hivemind_client::{ClientError, Consistency, RegionClient};
+use hivemind_core::printable::Printable;
 use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, RegionQuery, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
@@ -185,6 +187,7 @@ fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineE
     let table = format!("{region}/{stream}");
     let place = if is_registry || table == "global/kv" { String::new() } else { format!(" in {table}") };
     let host = part(2).filter(|name| !matches!(name.as_str(), "leader" | "web-hooks"));
-    let described = entry(record.time, if is_registry { "registry" } else { "key" }, format!("{key} {change}{place}"));
+    let described =
+        entry(record.time, if is_registry { "registry" } else { "key" }, format!("{} {change}{place}", Printable(&unescape(key))));
     TimelineEntry { service: part(1), host, key: Some(key.to_owned()), table: Some(table), ..described }
 }
