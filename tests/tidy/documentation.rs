@@ -1,5 +1,5 @@
 //! Checks that a test runs each script in `testdata`, that the manuals explain each console command, and that the files
-//! that ARCHITECTURE.md, the manuals and the messages name exist.
+//! that ARCHITECTURE.md, the manuals and the messages name exist, also in the installed manual.
 
 use std::collections::BTreeSet;
 
@@ -7,6 +7,10 @@ use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
 const REQUESTS: &str = "docs/internals/requests.md";
+const INDEX: &str = "docs/README.md";
+const METRICS: &str = "docs/reference/metrics.md";
+/// Each line has a file or a pattern, and the folder in which the release installs it.
+const PACKAGE: &str = "hivemind-node/packaging/files";
 
 /// A script counts as used if a test of its crate names its folder and its file, with or without `.txt`.
 fn unused_scripts(files: &[File]) -> Vec<Finding> {
@@ -77,7 +81,21 @@ fn resolve(from: &str, link: &str) -> String {
     parts.join("/")
 }
 
-/// Whether a link such as `docs/reference/http.md#prometheus` leads to a folder, or to a file and one of its headings.
+/// The targets of the links in a Markdown file, without URLs.
+fn link_targets(file: &File) -> Vec<String> {
+    if !file.path.ends_with(".md") {
+        return Vec::new();
+    }
+    // The name of a URL ends at its colon.
+    let links = names_after(&file.text, "](").filter(|link| !matches!(*link, "http" | "https"));
+    links.map(|link| resolve(&file.path, link)).collect()
+}
+
+fn text_of<'a>(path: &str, files: &'a [File]) -> &'a str {
+    files.iter().find(|file| file.path == path).map_or("", |file| &file.text)
+}
+
+/// Whether a link such as `docs/reference/http.md#errors` leads to a folder, or to a file and one of its headings.
 fn is_target(link: &str, files: &[File]) -> bool {
     let (path, anchor) = link.split_once('#').map_or((link, None), |(path, anchor)| (path, Some(anchor)));
     let anchor_of = |line: &str| {
@@ -91,7 +109,7 @@ fn is_target(link: &str, files: &[File]) -> bool {
 
 /// Finds the manuals, headings, systemd units and packaged files that a message or a manual names, and that do not exist.
 fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
-    let package = files.iter().find(|file| file.path == "hivemind-node/packaging/files").map_or("", |file| &file.text);
+    let package = text_of(PACKAGE, files);
     let is_packaged = |name: &str, folder: &str| package.lines().any(|line| format!("/{line}").ends_with(&format!("/{name} {folder}")));
     let mut findings = Vec::new();
     for file in
@@ -100,9 +118,7 @@ fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
         let text = file.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         let in_docs = names_after(text, "docs/").chain(names_after(text, "/usr/share/doc/hivemind/"));
         let manuals = in_docs.filter(|name| name.contains(".md")).map(|name| format!("docs/{name}"));
-        // The name of a URL ends at its colon.
-        let links = names_after(text, "](").filter(|link| file.path.ends_with(".md") && !matches!(*link, "http" | "https"));
-        let targets = manuals.chain(links.map(|link| resolve(&file.path, link)));
+        let targets = manuals.chain(link_targets(file));
         let mut missing: Vec<String> = targets.filter(|link| !is_target(link, files)).collect();
         let shared = names_after(text, "/usr/share/hivemind/").filter(|name| !name.is_empty());
         missing.extend(shared.filter(|name| !is_packaged(name, "usr/share/hivemind/")).map(str::to_owned));
@@ -111,6 +127,53 @@ fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
         let is_unit = |name: &str| is_packaged(name, "usr/lib/systemd/system/") || text.contains(&format!("/etc/systemd/system/{name}"));
         missing.extend(units.filter(|end| !end.contains('/')).map(|end| format!("hivemind{end}")).filter(|name| !is_unit(name)));
         findings.extend(missing.iter().map(|name| file.finding(None, format!("names `{name}`, which does not exist"))));
+    }
+    findings
+}
+
+/// The files that the release installs in a folder, with their paths there.
+fn installed_files(files: &[File]) -> Vec<File> {
+    let mut installed = Vec::new();
+    for (source, folder) in text_of(PACKAGE, files).lines().filter_map(|line| line.split_once(' ')) {
+        let source = resolve(PACKAGE, source);
+        let matches = |path: &str| match source.split_once('*') {
+            Some((start, end)) => path.strip_prefix(start).is_some_and(|name| name.ends_with(end) && !name.contains('/')),
+            None => path == source,
+        };
+        for file in files.iter().filter(|file| folder.ends_with('/') && matches(&file.path)) {
+            let name = file.path.rsplit('/').next().unwrap_or_default();
+            installed.push(File::new(&format!("{folder}{name}"), &file.text));
+        }
+    }
+    installed
+}
+
+fn dead_installed_links(files: &[File]) -> Vec<Finding> {
+    let installed = installed_files(files);
+    let mut findings = Vec::new();
+    for page in &installed {
+        let dead = link_targets(page).into_iter().filter(|target| !is_target(target, &installed));
+        findings.extend(dead.map(|target| page.finding(None, format!("links to `{target}`, which is not installed"))));
+    }
+    findings
+}
+
+fn pages_outside_the_index(files: &[File]) -> Vec<Finding> {
+    let listed: Vec<String> = files.iter().filter(|file| file.path == INDEX).flat_map(link_targets).collect();
+    let pages = files.iter().filter(|file| file.path.starts_with("docs/guides/") || file.path.starts_with("docs/reference/"));
+    pages.filter(|page| !listed.contains(&page.path)).map(|page| page.finding(None, format!("{INDEX} does not list it"))).collect()
+}
+
+/// The page is generated from one daemon, so it would miss a metric that only exists in another situation.
+fn unlisted_metrics(files: &[File]) -> Vec<Finding> {
+    let page = text_of(METRICS, files);
+    let is_product = |file: &&File| file.path.starts_with("hivemind-node/") || file.path.starts_with("roles/");
+    let mut findings = Vec::new();
+    for file in files.iter().filter(is_product).filter(|file| file.is_rust() && !file.is_test() && !file.path.contains("/legacy/")) {
+        let literals = file.text.split('"').filter(|text| text.starts_with("hivemind_"));
+        let names = literals.filter(|text| text.chars().all(|c| c.is_ascii_lowercase() || c == '_') && !text.ends_with('_'));
+        let unlisted = names.filter(|name| !page.contains(&format!("`{name}`")));
+        findings.extend(unlisted.map(|name| file.finding(None, format!("{METRICS} lacks `{name}`; let the daemon of its test report it"))));
     }
     findings
 }
@@ -152,6 +215,32 @@ fn the_files_that_messages_and_manuals_recommend_exist() {
     ];
     assert_rule_detects(missing_recommended_files, &bad, &good);
     assert_no_findings(missing_recommended_files);
+}
+
+#[test]
+fn the_installed_manual_has_no_dead_link() {
+    let count_dead_links = |package: &str| {
+        let files = [File::new(PACKAGE, package), File::new("docs/a.md", "[B](x/b.md#b)"), File::new("docs/x/b.md", "# B")];
+        dead_installed_links(&files).len()
+    };
+    assert_eq!(count_dead_links("../../docs/*.md doc/"), 1);
+    assert_eq!(count_dead_links("../../docs/*.md doc/\n../../docs/x/b.md doc/"), 1);
+    assert_eq!(count_dead_links("../../docs/*.md doc/\n../../docs/x/b.md doc/x/"), 0);
+    assert_no_findings(dead_installed_links);
+}
+
+#[test]
+fn the_index_lists_every_page() {
+    let page = ("docs/guides/a.md", "");
+    assert_rule_detects(pages_outside_the_index, &[page], &[page, (INDEX, "[A](guides/a.md)")]);
+    assert_no_findings(pages_outside_the_index);
+}
+
+#[test]
+fn the_manual_has_every_metric_in_the_code() {
+    let code = ("roles/a/src/lib.rs", "metric(\"hivemind_a_total\", \"Help.\")");
+    assert_rule_detects(unlisted_metrics, &[code], &[code, (METRICS, "| `hivemind_a_total` |")]);
+    assert_no_findings(unlisted_metrics);
 }
 
 #[test]

@@ -1,12 +1,22 @@
-//! Checks that docs/reference/messages.md explains exactly the messages that the code logs.
+//! Generates docs/reference/messages.md. The code gives the messages and their sections; the page keeps the explanation of each.
 
-use super::tracked_files::{File, Finding};
-use super::{assert_no_findings, assert_rule_detects};
+use std::collections::BTreeSet;
+
+use hivemind_test_support::reference_page::assert_up_to_date;
+
+use super::tracked_files::{File, tracked_files};
 
 const MANUAL: &str = "docs/reference/messages.md";
-/// Calls with a message for users: log lines of level `info` and above, and reports of the machine.
-const LOG_CALLS: [&str; 6] =
-    ["tracing::error!(", "tracing::warn!(", "tracing::info!(", "Report::Phase(", "Report::Limit(", "Report::CacheDamaged("];
+/// The title of each section, and the calls that log its messages.
+const SECTIONS: [(&str, &[&str]); 5] = [
+    ("Errors", &["tracing::error!("]),
+    ("Warnings", &["tracing::warn!("]),
+    ("Limits that were reached", &["Report::Limit("]),
+    ("Damaged entries of the cache", &["Report::CacheDamaged("]),
+    ("Information", &["tracing::info!(", "Report::Phase("]),
+];
+/// The rest of the row of a new message.
+const UNEXPLAINED: &str = " UNEXPLAINED | |";
 const CHECKED_FOLDERS: [&str; 3] = ["hivemind-core/", "hivemind-node/", "roles/"];
 
 fn is_checked(file: &File) -> bool {
@@ -52,40 +62,43 @@ fn with_ellipses(message: &str) -> Option<String> {
     out.chars().any(char::is_alphabetic).then_some(out)
 }
 
-fn messages(file: &File) -> Vec<String> {
+fn messages(file: &File, log_calls: &[&str]) -> Vec<String> {
     let code = file.text.split("\nmod tests {").next().unwrap_or_default();
-    let calls = LOG_CALLS.iter().flat_map(|log_call| code.split(log_call).skip(1));
+    let calls = log_calls.iter().flat_map(|log_call| code.split(log_call).skip(1));
     calls.filter_map(|call| with_ellipses(&message_literal(call)?)).collect()
 }
 
-fn find_undocumented(files: &[File]) -> Vec<Finding> {
+fn generate(files: &[File]) -> String {
     let manual = files.iter().find(|file| file.path == MANUAL).map_or("", |file| file.text.as_str());
-    let check = |file: &File| {
-        let missing = messages(file).into_iter().filter(|message| !manual.contains(&format!("`{message}`")));
-        missing.map(|message| file.finding(None, format!("{MANUAL} does not explain `{message}`"))).collect::<Vec<_>>()
-    };
-    files.iter().filter(|file| is_checked(file)).flat_map(check).collect()
-}
-
-/// Finds rows of the manual whose message no code logs.
-fn find_unused_rows(files: &[File]) -> Vec<Finding> {
-    let all: Vec<String> = files.iter().filter(|file| is_checked(file)).flat_map(messages).collect();
-    let manual = files.iter().filter(|file| file.path == MANUAL);
-    let check = |file: &File| {
-        let rows = file.text.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` |").map(|(message, _)| message.to_owned()));
-        let unused = rows.filter(|message| !all.contains(message));
-        unused.map(|message| file.finding(None, format!("no code logs `{message}`"))).collect::<Vec<_>>()
-    };
-    manual.flat_map(check).collect()
+    let mut page = String::new();
+    for (title, log_calls) in SECTIONS {
+        page += &format!("\n## {title}\n\n| message | what it means | what to do |\n|---|---|---|\n");
+        let sources = files.iter().filter(|file| is_checked(file));
+        let found: BTreeSet<String> = sources.flat_map(|file| messages(file, log_calls)).collect();
+        for message in found {
+            let first_cell = format!("| `{message}` |");
+            let explanation = manual.lines().find_map(|row| row.strip_prefix(&first_cell)).unwrap_or(UNEXPLAINED);
+            page += &format!("{first_cell}{explanation}\n");
+        }
+    }
+    page
 }
 
 #[test]
-fn docs_explain_every_log_message() {
-    let code = ("hivemind-node/src/a.rs", "tracing::warn!(%peer, why = f(\"x\"), \"no {what} (yet): {error}\");\n");
-    assert_rule_detects(find_undocumented, &[code], &[code, (MANUAL, "| `no … (yet): …` | wait |\n")]);
-    let report = ("hivemind-core/src/a.rs", "ctx.report(Report::Limit(\"too much\"));\n");
-    assert_rule_detects(find_undocumented, &[report], &[report, (MANUAL, "| `too much` | wait |\n")]);
-    assert_rule_detects(find_unused_rows, &[(MANUAL, "| `no such` | wait |\n")], &[report, (MANUAL, "| `too much` | wait |\n")]);
-    assert_no_findings(find_undocumented);
-    assert_no_findings(find_unused_rows);
+fn a_new_message_gets_a_row_and_a_removed_one_loses_it() {
+    let page = generate(&[
+        File::new("hivemind-node/src/a.rs", "tracing::warn!(%peer, why = f(\"x\"), \"no {what} (yet): {error}\");\n"),
+        File::new("hivemind-core/src/a.rs", "ctx.report(Report::Limit(\"too much\"));\n"),
+        File::new(MANUAL, "| `removed` | old | |\n| `too much` | busy | wait |\n"),
+    ]);
+    let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `")).collect();
+    assert_eq!(rows, ["| `no … (yet): …` | UNEXPLAINED | |", "| `too much` | busy | wait |"]);
+}
+
+#[test]
+fn the_reference_of_messages_is_up_to_date() {
+    let page = generate(tracked_files());
+    assert_up_to_date(MANUAL, &page);
+    let unexplained: Vec<&str> = page.lines().filter(|row| row.ends_with(UNEXPLAINED)).collect();
+    assert!(unexplained.is_empty(), "explain these messages in {MANUAL}: {unexplained:#?}");
 }

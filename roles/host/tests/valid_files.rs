@@ -101,7 +101,8 @@ fn an_http_route_has_names_and_a_service() {
 
 #[test]
 fn every_example_in_the_documentation_is_valid() {
-    let text = fs::read_to_string(repository().join("docs/reference/host-files.md")).expect("the documentation exists");
+    let pages = ["docs/guides/services.md", "docs/reference/services.md", "docs/reference/host-files.md"];
+    let text = pages.map(|page| fs::read_to_string(repository().join(page)).expect("the documentation exists")).concat();
     let examples: Vec<&str> = text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
     assert!(examples.len() >= 5, "found only {}", examples.len());
     for example in examples {
@@ -111,7 +112,7 @@ fn every_example_in_the_documentation_is_valid() {
 
 #[test]
 fn the_host_files_of_other_manuals_and_examples_are_valid() {
-    let text = fs::read_to_string(repository().join("docs/reference/nginx.md")).expect("the documentation exists");
+    let text = fs::read_to_string(repository().join("docs/guides/nginx.md")).expect("the documentation exists");
     let blocks = text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
     let host_files: Vec<HostFile> = blocks.filter(|block| block.starts_with("[[")).map(read).collect();
     assert!(host_files.len() >= 2 && host_files.iter().all(|host| !host.http.routes.is_empty()), "{host_files:?}");

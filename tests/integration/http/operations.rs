@@ -210,21 +210,9 @@ async fn every_operation_matches_the_openapi_document() {
     assert_eq!(operations, 148);
 }
 
-/// `docs/reference/http.md` has every path, and every problem with its status.
 #[test]
-fn the_manual_has_every_path_and_every_problem() {
+fn the_manual_has_every_error_with_its_status() {
     let manual = include_str!("../../../docs/reference/http.md");
-    let document = document();
-    for path in document["paths"].as_object().unwrap().keys().filter(|path| !path.starts_with("/assets/")) {
-        let path = path.replace("{name}", "NAME").replace("{token}", "ID").replace("{credential}", "ID").replace("{feature}", "NAME");
-        let path = path.replace("{region}", "NAME").replace("{run}", "ID").replace("{copy}", "ID");
-        let path = path.replace("{service}", "NAME").replace("{stream}", "NAME").replace("{key}", "KEY");
-        let path = path.replace("{subject}", "SUBJECT").replace("{consumer}", "CONSUMER").replace("{id}", "ID").replace("{session}", "ID");
-        let path =
-            path.replace("{application}", "NAME").replace("{registered}", "NAME").replace("{instance}", "HOST").replace("{hook}", "ID");
-        let short = path.trim_start_matches("/api/v1");
-        assert!(manual.contains(&path) || manual.contains(&format!("`{short}`")), "docs/reference/http.md does not mention {path}");
-    }
     for kind in ApiErrorKind::ALL {
         let row = format!("| `{}` | {} |", kind.name(), kind.status());
         assert!(manual.contains(&row), "docs/reference/http.md has no row `{row}`");

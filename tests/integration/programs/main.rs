@@ -37,6 +37,7 @@ mod problems;
 mod protection;
 mod purge;
 mod records;
+mod reference_pages;
 mod refusals;
 mod regions;
 mod registered_services;

@@ -1,8 +1,8 @@
-//! The settings file: errors, reloads and the generated documentation.
+//! The settings file: errors, reloads and the packaged example.
 
 use std::path::Path;
 
-use hivemind_node::settings_file::{NodeSettings, settings_reference, settings_template};
+use hivemind_node::settings_file::{NodeSettings, settings_template};
 use hivemind_test_support::blocking_http::get;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;
@@ -80,20 +80,6 @@ fn a_reload_cannot_rename_the_node() {
     daemon.wait_for_log("INFO hivemind_daemon::settings_reload");
     wait::until(|| "the problem stays".to_owned(), || (!is_problem()).then_some(()));
     daemon.stop();
-}
-
-/// `REWRITE=1` updates the table. The text above it is written by hand.
-#[test]
-fn the_settings_reference_is_up_to_date() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/settings.md");
-    let document = std::fs::read_to_string(&path).expect("docs/reference/settings.md exists");
-    let (introduction, _) = document.split_once("| setting |").expect("docs/reference/settings.md has the table of settings");
-    let expected = format!("{introduction}{}", settings_reference());
-    if std::env::var_os("REWRITE").is_some() {
-        std::fs::write(&path, &expected).expect("docs/reference/settings.md is writable");
-    } else {
-        assert!(document == expected, "docs/reference/settings.md is out of date: run this test with REWRITE=1");
-    }
 }
 
 #[test]

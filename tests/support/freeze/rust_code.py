@@ -54,6 +54,7 @@ class Unnameable(Exception):
 def manual_examples(sources):
     """Each block that rustdoc compiles, in a module. A block that rustdoc also runs gets a test."""
     files = [*sources.glob("docs/guides/*.md"), *sources.glob("docs/reference/*.md")]
+    # Releases up to 0.1.1 have all pages in one folder.
     files += [*sources.glob("docs/*.md"), *sources.glob("*/README.md"), *sources.glob("roles/*/README.md")]
     files += [*sources.glob("hivemind-node/**/src/**/*.rs"), *sources.glob("roles/support/*/src/*.rs")]
     for file in sorted(files):

@@ -11,6 +11,7 @@ pub mod lite;
 pub mod network;
 pub mod paths;
 pub mod process;
+pub mod reference_page;
 mod releases;
 pub mod time_limit;
 pub mod wait;

@@ -9,7 +9,7 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 
-/// Runs the examples of `docs/reference/records.md` in their order, in one folder.
+/// Runs the examples of the guide and the reference in their order, in one folder.
 #[test]
 fn the_examples_of_records_work_as_printed() {
     let host = Host::new();
@@ -22,7 +22,7 @@ fn the_examples_of_records_work_as_printed() {
     std::fs::write(&program, format!("#!/bin/sh\nexec {} --config {config} \"$@\"\n", env!("CARGO_BIN_EXE_hivemind"))).unwrap();
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
 
-    let manual = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/records.md")).unwrap();
+    let manual = concat!(include_str!("../../../docs/guides/keys-and-streams.md"), include_str!("../../../docs/reference/records.md"));
     let blocks = |language: &str| {
         let start = format!("```{language}\n");
         let blocks = manual.split(&start).skip(1).filter_map(|rest| rest.split("```").next());
@@ -67,7 +67,7 @@ fn the_examples_of_records_work_as_printed() {
     run_script(last);
 }
 
-/// Runs the examples of `docs/reference/registry.md` in their order.
+/// Runs the examples of the guide and the reference in their order.
 #[test]
 fn the_examples_of_the_registry_work_as_printed() {
     let host = Host::new();
@@ -82,7 +82,7 @@ fn the_examples_of_the_registry_work_as_printed() {
     write!(file, "#!/bin/sh\nexec {} --config {config} \"$@\"\n", env!("CARGO_BIN_EXE_hivemind")).unwrap();
     drop(file);
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let manual = include_str!("../../../docs/reference/registry.md");
+    let manual = concat!(include_str!("../../../docs/guides/registry.md"), include_str!("../../../docs/reference/registry.md"));
     let scripts: Vec<&str> = manual.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
     assert!(scripts.len() >= 4);
     let mut output = String::new();

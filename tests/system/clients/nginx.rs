@@ -137,7 +137,7 @@ fn a_registered_service_gets_requests_until_it_is_deleted() {
 
 #[test]
 fn the_settings_in_the_manual_are_valid() {
-    let manual = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/nginx.md")).unwrap();
+    let manual = concat!(include_str!("../../../docs/guides/nginx.md"), include_str!("../../../docs/reference/nginx.md"));
     let blocks = manual.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
     let settings: Vec<&str> = blocks.filter(|block| block.starts_with("[roles")).collect();
     assert!(settings.len() >= 5);

@@ -23,7 +23,7 @@ fn prometheus_discovers_services_and_members() {
     host.poll(&["services"], is_listed);
 
     // The manual has this configuration.
-    let manual = include_str!("../../../docs/reference/http.md");
+    let manual = include_str!("../../../docs/guides/monitoring.md");
     let (_, services) = manual.split_once("  - job_name: services\n").unwrap();
     let services = services.split("```").next().unwrap();
     let members = services

@@ -72,9 +72,7 @@ fn the_demo_answers_the_examples_of_both_readmes() {
 #[test]
 fn the_web_servers_behind_nginx_take_turns_in_a_browser() {
     let (command, url) = (examples("README.md", "sh").pop().unwrap(), "http://localhost:8080/");
-    assert!(
-        fs::read_to_string(workspace("README.md")).unwrap().contains(url) && examples("docs/reference/nginx.md", "sh").contains(&command)
-    );
+    assert!(fs::read_to_string(workspace("README.md")).unwrap().contains(url) && examples("docs/guides/nginx.md", "sh").contains(&command));
     let machine = Machine::new();
     let lite = machine.start(&command);
     machine.expect(&format!("curl {url} {url}"), &["Hello from web1", "Hello from web2"]);

@@ -4,7 +4,7 @@ use crate::sandbox::Sandbox;
 
 /// The commands of the manual that allow a key on a host.
 fn manual_steps() -> &'static str {
-    let section = include_str!("../../../docs/reference/commands.md").split_once("## Allow commands").unwrap().1;
+    let section = include_str!("../../../docs/guides/commands.md").split_once("## Allow commands").unwrap().1;
     section.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0
 }
 

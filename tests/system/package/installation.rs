@@ -8,7 +8,7 @@ use hivemind_test_support::time_limit::TimedChild as _;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
-const FILES: [&str; 20] = [
+const FILES: [&str; 23] = [
     "/usr/bin/hivemind",
     "/usr/bin/hivemind-node",
     "/usr/bin/hivemind-lite",
@@ -23,6 +23,9 @@ const FILES: [&str; 20] = [
     "/usr/share/hivemind/nginx.conf.j2",
     "/usr/share/doc/hivemind/copyright",
     "/usr/share/doc/hivemind/changelog.Debian.gz",
+    "/usr/share/doc/hivemind/README.md",
+    "/usr/share/doc/hivemind/console.png",
+    "/usr/share/doc/hivemind/guides/quickstart.md",
     "/usr/share/doc/hivemind/reference/daemon.md",
     "/usr/share/doc/hivemind/reference/host-files.md",
     "/usr/share/doc/hivemind/examples/node.toml",

@@ -55,7 +55,7 @@ pub(crate) fn show(args: &SigningKeyArgs, printer: &Printer) -> Result<(), CliEr
     if is_new {
         printer.note(&format!(
             "created {}; keep it secret. To let it run any program on a host, set this in the table [commands] of its node.toml, and reload the daemon. With the \
-             Debian package, see \"Allow commands\" in /usr/share/doc/hivemind/reference/commands.md\n\n\
+             Debian package, see \"Allow commands\" in /usr/share/doc/hivemind/guides/commands.md\n\n\
              allow = [\"shellcommand={public}\"]",
             file.display()
         ));
