@@ -9,9 +9,11 @@ use hivemind_core::role::{GivenSetting, InstalledRole, RoleDescriptor, RoleSetti
 pub use hivemind_dns_processor::role::DnsProcessor;
 pub use hivemind_dns_processor::server::{DnsBindError, Server as DnsServer, ZoneApplier};
 pub use hivemind_dns_processor::zone::{DEFAULT_ZONE, SettingsError as ZoneSettingsError, Zone, ZoneSettings};
-pub use hivemind_host::file::{HostFile, HostFileRules, ZoneError, parse as parse_host_file};
+pub use hivemind_host::file::{HostDefinition, HostFile, HostFileRules, ZoneError, parse as parse_host_file};
 pub use hivemind_host::watch::WatchError;
-pub use hivemind_host::{FolderChange, FolderWatch, HostChecker, HostRole, check as check_host_files, host_of_file, role_for_one_machine};
+pub use hivemind_host::{
+    FolderChange, FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files, host_of_file, role_for_one_machine,
+};
 pub use hivemind_nginx::PrivateNginx;
 pub use hivemind_observer::Observer;
 

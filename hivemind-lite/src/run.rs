@@ -19,7 +19,7 @@ use crate::display;
 use crate::example_proxy::{ExampleProxy, ExampleProxyError};
 use crate::output::TerminalOutput;
 use crate::ready_message::Summary;
-use crate::roles::{CONSUL_PORT, FolderChange, FolderWatch, HostFile, WatchError, check_host_files};
+use crate::roles::{CONSUL_PORT, FolderChange, FolderUpdate, FolderWatch, HostFile, WatchError, check_host_files};
 use crate::stop_signals::StopSignals;
 use crate::tool_folder::ToolFolder;
 
@@ -123,7 +123,7 @@ fn exit_code(result: Result<(), RunError>, output: &TerminalOutput) -> ExitCode 
 async fn try_run(mut options: RunOptions, extras: Extras, demo: Option<&Demo>, output: &'static TerminalOutput) -> Result<(), RunError> {
     let start_time = Instant::now();
     let mut stop = StopSignals::new().map_err(|source| RunError::System { action: "handle signals", source })?;
-    let (mut watch, hosts) = FolderWatch::start(&options.hosts, options.rules.clone()).await?;
+    let (mut watch, hosts) = FolderWatch::start_updates(&options.hosts, options.rules.clone()).await?;
     let proxy = match options.nginx {
         Some(address) => Some(ExampleProxy::start(address, &mut options.roles, output).await?),
         None => None,
@@ -163,9 +163,10 @@ struct Start<'a> {
 
 impl Start<'_> {
     /// Starts all nodes, and then follows the host files. Returns only after an error.
-    async fn serve(&self, watch: &mut FolderWatch, hosts: FolderChange) -> Result<(), RunError> {
+    async fn serve(&self, watch: &mut FolderWatch, hosts: FolderUpdate) -> Result<(), RunError> {
         let Start { cluster, options, .. } = *self;
-        let mut initial_hosts = hosts.changed.clone();
+        let files: FolderChange = hosts.clone().convert();
+        let mut initial_hosts = files.changed.clone();
         initial_hosts.sort_by(|a, b| a.name.cmp(&b.name));
         cluster.output().notice(&format!(
             "starting {}, {} and {}",
@@ -181,10 +182,10 @@ impl Start<'_> {
         // The demo has web servers of its own.
         let servers = self.proxy.filter(|_| self.demo.is_none());
         if let Some(servers) = servers {
-            servers.update(&hosts);
+            servers.update(&files);
         }
         // The initial hosts must be applied before later changes.
-        cluster.start_all(hosts).await;
+        cluster.start_with(hosts).await;
         tokio::select! {
             () = publish_changes(cluster, watch, servers) => Ok(()),
             Err(error) = async {
@@ -274,11 +275,11 @@ async fn wait_until_ready(cluster: &Cluster) -> Result<StartupProgress, RunError
 
 /// Publishes all changes of the host files.
 async fn publish_changes(cluster: &Arc<Cluster>, watch: &mut FolderWatch, proxy: Option<&ExampleProxy>) {
-    while let Some(change) = watch.next().await {
+    while let Some(change) = watch.next_update().await {
         if let Some(proxy) = proxy {
-            proxy.update(&change);
+            proxy.update(&change.clone().convert());
         }
-        cluster.apply_change(change).await;
+        cluster.apply_update(change).await;
     }
     cluster.output().error("cannot watch the folder of host files any more; restart hivemind-lite to publish further changes");
     std::future::pending().await

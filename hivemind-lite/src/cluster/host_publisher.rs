@@ -6,7 +6,7 @@ use hivemind_core::role::ProblemReporter;
 use hivemind_runtime::{NodeHandle, NodePublishError};
 use tokio::task::{JoinError, JoinSet};
 
-use crate::roles::{HostChecker, HostFile};
+use crate::roles::{HostChecker, HostDefinition};
 
 /// Dropping it ends the checks.
 pub(super) struct HostPublisher {
@@ -17,15 +17,15 @@ pub(super) struct HostPublisher {
 }
 
 impl HostPublisher {
-    pub(super) fn start(node: NodeHandle, host: HostFile) -> Self {
+    pub(super) fn start(node: NodeHandle, host: HostDefinition) -> Self {
         let reporting = node.clone();
         let problems = ProblemReporter::new(move |problems| reporting.replace_problems(ProblemKind::Role, "health checks", problems));
-        HostPublisher { node, checker: HostChecker::start(host, problems), publishing: JoinSet::new() }
+        HostPublisher { node, checker: HostChecker::new(host, problems), publishing: JoinSet::new() }
     }
 
     /// Continues with a new version of the host file.
-    pub(super) fn set(&mut self, host: HostFile) {
-        self.checker.set(host);
+    pub(super) fn set(&mut self, host: HostDefinition) {
+        self.checker.update(host);
     }
 
     /// Publishes the next change, and returns the result. Cancel safe.
@@ -34,7 +34,8 @@ impl HostPublisher {
             if let Some(result) = self.publishing.join_next().await {
                 return result;
             }
-            let (node, sections) = (self.node.clone(), self.checker.next().await.sections());
+            let sections = self.checker.next_sections().await;
+            let node = self.node.clone();
             // Not supervised: the caller reports its result, or its panic.
             self.publishing.spawn(async move { node.publish(sections).await });
         }

@@ -29,7 +29,7 @@ pub use startup_progress::{StartupError, StartupProgress};
 use crate::args::{DNS_PREFIX, VOTER_PREFIX};
 use crate::display::{NodeOverview, NodeState, NodeType, Overview, RecentEvents};
 use crate::output::TerminalOutput;
-use crate::roles::{FolderChange, host_of_file};
+use crate::roles::{FolderChange, FolderUpdate, host_of_file};
 use crate::tool_folder::ToolFolder;
 pub(crate) use shared_resources::Extras;
 use shared_resources::SharedResources;
@@ -85,13 +85,18 @@ impl Cluster {
 
     /// Applies a change of the host files: starts, updates and removes hosts. Does not wait until the cluster has
     /// accepted new or removed members. Changes take effect in the order of the calls.
-    pub async fn apply_change(self: &Arc<Self>, mut change: FolderChange) {
+    pub async fn apply_change(self: &Arc<Self>, change: FolderChange) {
+        self.apply_update(change.convert()).await;
+    }
+
+    /// Like [`apply_change`](Self::apply_change), with all options of services.
+    pub(crate) async fn apply_update(self: &Arc<Self>, mut change: FolderUpdate) {
         self.start_hosts_with_invalid_files(&change).await;
         self.report_file_errors(&change);
         // The corrected content of a file replaces what the host published before. If the file was removed, so is the host.
         for file in &change.corrected {
             let host = self.hosts_with_invalid_files.lock().unwrap_or_else(PoisonError::into_inner).remove(file);
-            change.removed.extend(host.filter(|name| change.changed.iter().all(|host| host.name != *name)));
+            change.removed.extend(host.filter(|name| change.changed.iter().all(|host| host.name() != name)));
         }
         for name in change.removed {
             let Some(supervisor) = self.supervisor(&name) else { continue };
@@ -111,12 +116,12 @@ impl Cluster {
             });
         }
         for host in change.changed {
-            self.host(&host.name).publish(host).await;
+            self.host(host.name()).publish(host).await;
         }
         self.shared.save_addresses();
     }
 
-    fn report_file_errors(&self, change: &FolderChange) {
+    fn report_file_errors(&self, change: &FolderUpdate) {
         self.shared.file_errors.send_modify(|file_errors| {
             for file in change.corrected.iter().chain(change.errors.iter().map(|error| &error.file)) {
                 file_errors.remove(file);
@@ -142,11 +147,11 @@ impl Cluster {
 
     /// Starts hosts whose files are invalid at the start of the process, if the data folder has their data.
     /// They keep what they published before.
-    async fn start_hosts_with_invalid_files(&self, change: &FolderChange) {
+    async fn start_hosts_with_invalid_files(&self, change: &FolderUpdate) {
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
         for file in files {
             let Some(name) = host_name(file) else { continue };
-            let is_known = self.supervisor(&name).is_some() || change.changed.iter().any(|host| host.name == name);
+            let is_known = self.supervisor(&name).is_some() || change.changed.iter().any(|host| *host.name() == name);
             if is_known || !self.shared.data_folder.has_node(&name) {
                 continue;
             }

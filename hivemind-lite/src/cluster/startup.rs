@@ -20,7 +20,7 @@ use crate::args::{RunOptions, dns_name, voter_name};
 use crate::data_folder::{DataFolder, DataFolderError};
 use crate::display::NodeType;
 use crate::output::TerminalOutput;
-use crate::roles::{DnsBindError, DnsServer, FolderChange, Zone};
+use crate::roles::{DnsBindError, DnsServer, FolderChange, FolderUpdate, Zone};
 
 /// Why a cluster cannot be prepared. No node runs then.
 #[derive(Debug, Error)]
@@ -99,6 +99,11 @@ impl Cluster {
     /// Starts all nodes, including those of `hosts`. Prints an error for each node that cannot start.
     /// Does not wait until they are members; [`wait_until_ready`](Self::wait_until_ready) does.
     pub async fn start_all(self: &Arc<Self>, hosts: FolderChange) {
+        self.start_with(hosts.convert()).await;
+    }
+
+    /// Like [`start_all`](Self::start_all), with all options of services.
+    pub(crate) async fn start_with(self: &Arc<Self>, hosts: FolderUpdate) {
         // The first voter starts before the others, which join the cluster through it.
         let is_first = |supervisor: &SupervisorHandle| supervisor.definition.name == voter_name(1);
         let (first, others): (Vec<SupervisorHandle>, Vec<SupervisorHandle>) = self.supervisors().into_iter().partition(is_first);
@@ -111,7 +116,7 @@ impl Cluster {
             // Not supervised: one request.
             starting.spawn(async move { cluster.start_node(&supervisor).await });
         }
-        self.apply_change(hosts).await;
+        self.apply_update(hosts).await;
         while starting.join_next().await.is_some() {}
     }
 

@@ -25,7 +25,7 @@ use super::shared_resources::{FileErrors, SharedResources};
 use super::supervisor_messages::{Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState};
 use crate::args::voter_name;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
-use crate::roles::{DnsProcessor, DnsServer, HostFile, HostRole, Observer, consul_api_at, role_for_one_machine};
+use crate::roles::{DnsProcessor, DnsServer, HostDefinition, HostRole, Observer, consul_api_at, role_for_one_machine};
 use crate::tool_folder::ToolFolder;
 
 /// How often a host tries to start again after a failure that may pass, such as a full disk.
@@ -44,7 +44,7 @@ pub(super) struct Supervisor {
     /// On the node with the HTTP server.
     syslog: Option<Syslog>,
     /// The host file, if it is valid.
-    desired: Option<HostFile>,
+    desired: Option<HostDefinition>,
     /// Whether the host file has been invalid since the start of the process. Then the host keeps what it published before.
     keeps_last_valid: bool,
     /// While the node runs, and has a valid host file.

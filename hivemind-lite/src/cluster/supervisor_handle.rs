@@ -12,7 +12,7 @@ use super::supervisor_messages::{
     NodeDefinition, PendingReply, Reply, SupervisorError, SupervisorRequest, SupervisorState, wait_for_reply,
 };
 use crate::display::NodeState;
-use crate::roles::{DnsServer, HostFile};
+use crate::roles::{DnsServer, HostDefinition};
 
 /// Capacity of the request queue of a supervisor.
 const REQUESTS_CAPACITY: usize = 64;
@@ -57,7 +57,7 @@ impl SupervisorHandle {
     }
 
     /// Publishes a host file after all earlier requests.
-    pub(super) async fn publish(&self, host: HostFile) {
+    pub(super) async fn publish(&self, host: HostDefinition) {
         // This only fails when the process ends.
         let _ = self.requests.send(SupervisorRequest::Publish(Box::new(host))).await;
     }

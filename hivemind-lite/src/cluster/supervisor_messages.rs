@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::display::{NodeState, NodeType};
-use crate::roles::{DnsBindError, HostFile};
+use crate::roles::{DnsBindError, HostDefinition};
 
 /// The fixed properties of a node.
 #[derive(Clone, Debug)]
@@ -94,7 +94,7 @@ pub(super) enum SupervisorRequest {
     /// The host file was removed: end the membership of the node if it has one, and stop it.
     Remove { membership: Option<Membership>, reply: Reply },
     /// Publish this host file, with the results of its health checks. Starts the node if it has not run yet.
-    Publish(Box<HostFile>),
+    Publish(Box<HostDefinition>),
     /// Disconnect the node from all others, or connect it again.
     SetIsolated(bool, Reply),
     /// Stop the node and end the supervisor.

@@ -66,6 +66,11 @@ pub(crate) fn parse_since(text: &str) -> Result<String, String> {
     }
 }
 
+/// Parses an entry of the metadata of a service.
+pub(crate) fn parse_meta(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("write a name and a value: version=2")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

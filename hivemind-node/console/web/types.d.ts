@@ -76,6 +76,10 @@ interface Instance {
   address?: string;
   tags: string[];
   all_tags?: string[];
+  written_name?: string;
+  host_name?: string;
+  only_in_dns?: boolean;
+  meta?: Record<string, string>;
   status: string;
   output?: string;
   served: boolean;

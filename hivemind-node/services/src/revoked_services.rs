@@ -5,7 +5,8 @@ use std::time::Duration;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::{InstanceRequest, ServiceRegistry};
+use hivemind_sections::ServiceRegistry;
+use hivemind_sections::catalog::ChangeRequest;
 use tokio::time::sleep;
 
 /// The time between two looks, while there is a problem or the cluster changes.
@@ -26,9 +27,9 @@ pub async fn report(node: &NodeHandle) {
 
 async fn find_problem(node: &NodeHandle) -> Option<String> {
     // The role reports it if it cannot read its services.
-    let list = node.role_handle::<ServiceRegistry>()?.instances(InstanceRequest::default()).await.ok()?.list;
+    let services = node.role_handle::<ServiceRegistry>()?.change(ChangeRequest::default()).await.ok()?.services;
     let view = node.view()?;
-    let registered = list.instances.iter().filter_map(|(id, instance)| Some((id, instance.credential()?)));
+    let registered = services.entries.iter().filter_map(|entry| Some((entry.id.as_ref()?, entry.credential?)));
     let revoked: Vec<_> = registered.filter(|(_, credential)| !view.cluster_state.credentials().contains_key(credential)).collect();
     let (id, credential) = revoked.first()?;
     let id: String = id.chars().take(64).collect();

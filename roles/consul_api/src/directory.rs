@@ -1,11 +1,11 @@
-//! The hosts of the view in Consul's model: each service has an id, and failures and drains are checks.
+//! The catalog in Consul's terms: failures and drains are checks.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use hivemind_sections::{
-    CheckState, Health, HealthStatus, HostSection, Instance, InstanceList, Section as _, Service, ServiceHost, ServiceSection,
-};
+use hivemind_sections::catalog::{CatalogHost, CatalogInstance, CheckState, HostServices, ServiceEntry};
+use hivemind_sections::{Health, HealthStatus, HostSection, Section as _};
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
@@ -39,13 +39,16 @@ pub struct Directory {
     pub(crate) is_complete: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Host {
     pub(crate) name: String,
     /// The start of its public key. `None` for a host outside the cluster.
     pub(crate) id: Option<[u8; 16]>,
     pub(crate) address: Option<IpAddr>,
-    pub(crate) list: InstanceList,
+    /// The instances by their ids, without their checks.
+    pub(crate) instances: BTreeMap<String, Arc<ServiceEntry>>,
+    /// All checks, by their ids.
+    pub(crate) checks: BTreeMap<String, CheckState>,
 }
 
 fn check(name: &str, instance: &str, health: Health) -> CheckState {
@@ -57,47 +60,61 @@ fn maintenance(name: &str, instance: &str, reason: &str) -> CheckState {
     CheckState { notes: reason.to_owned(), kind: "maintenance".to_owned(), ..check(name, instance, failing) }
 }
 
-/// Adds a service of a host file or of the registry.
-fn add_service(list: &mut InstanceList, Service { name, port, tags, weight, health, drained, drain_reason, .. }: Service) {
-    let mut id = format!("{name}:{port}");
-    while list.instances.contains_key(&id) {
-        id.push('+');
-    }
-    list.checks.extend(health.map(|health| (format!("service:{id}"), check(&format!("Service '{name}' check"), &id, health))));
-    let drain = drained.then(|| drain_reason.map(|reason| reason.to_string()).unwrap_or_default());
-    list.instances.insert(id, Instance { name, port, tags, weight, drain, ..Instance::default() });
-}
-
 impl Host {
-    /// A host of the view, with these instances.
-    pub(crate) fn new(view: &View, node: NodeId, mut list: InstanceList) -> Option<Host> {
-        let (member, published) = (view.member(node), ServiceHost::of(view, node));
+    /// A host of the view, with what the catalog has for it.
+    pub(crate) fn new(view: &View, node: NodeId, catalog: Option<&CatalogHost>) -> Option<Host> {
+        let member = view.member(node);
         let peer = member.and_then(|member| member.addresses.first());
-        let address = published.as_ref().and_then(|host| host.addresses.first().copied()).or(peer.map(SocketAddr::ip));
-        let name = member.map(|member| member.name.to_string()).or(address.map(|address| address.to_string()))?;
-        published.into_iter().flat_map(|host| host.services).for_each(|(service, _)| add_service(&mut list, service));
-        for (id, reason) in list.instances.iter().filter_map(|(id, instance)| Some((id, instance.drain.as_ref()?))) {
-            list.checks.insert(format!("_service_maintenance:{id}"), maintenance("Service Maintenance Mode", id, reason));
+        let mut host = Host {
+            name: member.map(|member| member.name.to_string()).or_else(|| catalog.map(CatalogHost::shown_name))?,
+            id: member.and_then(|member| member.key.0.first_chunk().copied()),
+            address: catalog.and_then(|host| host.addresses.first().copied()).or(peer.map(SocketAddr::ip)),
+            instances: BTreeMap::new(),
+            checks: catalog.map(|host| host.services.host_checks.clone()).unwrap_or_default(),
+        };
+        for instance in catalog.into_iter().flat_map(CatalogHost::instances) {
+            host.add(instance);
         }
         if let Some(member) = member.filter(|member| member.is_drained) {
             let reason = member.drain_reason.as_ref().map_or("", |reason| reason.as_str());
-            list.checks.insert(DRAIN_CHECK.to_owned(), maintenance("Node Maintenance Mode", "", reason));
+            host.checks.insert(DRAIN_CHECK.to_owned(), maintenance("Node Maintenance Mode", "", reason));
         }
         if let Some(peer) = peer.filter(|_| view.cluster_state.is_voter(node)) {
-            let voter = Instance { name: VOTER_SERVICE.to_owned(), port: peer.port(), ..Instance::default() };
-            list.instances.entry(VOTER_SERVICE.to_owned()).or_insert(voter);
+            let voter = Arc::new(ServiceEntry::new(VOTER_SERVICE, peer.port()));
+            host.instances.entry(VOTER_SERVICE.to_owned()).or_insert(voter);
         }
         // The services of a host go on while its daemon restarts.
         let (status, output) = match view.cluster_state.restarting_until(node).is_some() || is_up(view, node) {
             true => (HealthStatus::Passing, "Agent alive and reachable"),
             false => (HealthStatus::Failing, "Agent not live or unreachable"),
         };
-        list.checks.insert(HOST_CHECK.to_owned(), check("Serf Health Status", "", Health { status, output: output.to_owned() }));
-        Some(Host { name, id: member.and_then(|member| member.key.0.first_chunk().copied()), address, list })
+        host.checks.insert(HOST_CHECK.to_owned(), check("Serf Health Status", "", Health { status, output: output.to_owned() }));
+        Some(host)
+    }
+
+    fn add(&mut self, CatalogInstance { entry, id, .. }: CatalogInstance<'_>) {
+        let mut entry = entry.clone();
+        for (mut check_id, check) in std::mem::take(&mut entry.checks) {
+            // A client can choose the id of a check in a host file. Neither result may hide the other.
+            while self.checks.contains_key(&check_id) {
+                check_id.push('+');
+            }
+            self.checks.insert(check_id, CheckState { instance: id.clone(), ..check });
+        }
+        if let Some(reason) = &entry.drain {
+            self.checks.insert(format!("_service_maintenance:{id}"), maintenance("Service Maintenance Mode", &id, reason));
+        }
+        self.instances.insert(id, Arc::new(entry));
+    }
+
+    /// The checks that count for an instance, with their ids.
+    #[cfg(feature = "io")]
+    pub(crate) fn checks_of(&self, id: &str) -> impl Iterator<Item = (&String, &CheckState)> {
+        self.checks.iter().filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
     }
 
     fn service_names(&self) -> impl Iterator<Item = String> {
-        self.list.instances.values().map(|instance| instance.name.to_lowercase())
+        self.instances.values().map(|instance| instance.name.to_lowercase())
     }
 }
 
@@ -107,7 +124,7 @@ pub(crate) fn is_up(view: &View, node: NodeId) -> bool {
 
 impl Directory {
     fn update_host(&mut self, view: &View, node: NodeId) {
-        let host = Host::new(view, node, InstanceList::on(view, node)).map(Arc::new);
+        let host = Host::new(view, node, CatalogHost::of(view, node).as_ref()).map(Arc::new);
         if host.as_ref() == self.by_id.get(&node) {
             return;
         }
@@ -138,7 +155,7 @@ impl Role for ConsulApi {
     type Desired = Directory;
 
     fn spec(&self) -> RoleSpec {
-        RoleSpec::new("consul_api").subscribing([HostSection::kind(), ServiceSection::kind()])
+        RoleSpec::new("consul_api").subscribing([HostSection::kind(), HostServices::kind()])
     }
 
     fn desired(&self, view: &View) -> Directory {

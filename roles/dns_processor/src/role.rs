@@ -5,7 +5,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use hivemind_sections::{DnsSection, HostSection, Readiness, RegisteredHost, Section, Service, ServiceHost, ServiceSection};
+use hivemind_sections::catalog::{CatalogHost, HostServices, RegistryHost, ServiceEntry};
+use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
@@ -84,7 +85,7 @@ impl Role for DnsProcessor {
 }
 
 fn subscribed_kinds() -> [SectionKind; 3] {
-    [HostSection::kind(), ServiceSection::kind(), DnsSection::kind()]
+    [HostSection::kind(), HostServices::kind(), DnsSection::kind()]
 }
 
 /// Whether a node is a member, or a registered host outside the cluster.
@@ -96,8 +97,8 @@ fn is_present(view: &View, node: NodeId) -> bool {
 fn set_members(edit: &mut ZoneEdit, view: &View, nodes: impl Iterator<Item = NodeId>) {
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
-        match RegisteredHost::of(view, node).and_then(|registered| registered_host_of(view, node, &registered)) {
-            Some((host, registered)) => edit.set_host_with(node, Some(host), &registered),
+        match RegistryHost::of(view, node).and_then(|registered| registered_host_of(view, node, registered)) {
+            Some((host, registered)) => edit.set_host_with(node, Some(host), registered),
             None => edit.set_host(node, host_of(view, node)),
         }
         edit.set_server(node, server_of(view, node));
@@ -121,21 +122,21 @@ fn host_of(view: &View, node: NodeId) -> Option<PublishedHost> {
 /// The sections of a member that the zone uses. Clients do not get the services of a drained host.
 fn published_sections(view: &View, node: NodeId, readiness: Option<Readiness>) -> BTreeMap<SectionKind, Bytes> {
     let subscribed_kinds = subscribed_kinds();
-    let is_answered = |kind: &SectionKind| subscribed_kinds.contains(kind) && (readiness.is_some() || *kind != ServiceSection::kind());
+    let is_answered = |kind: &SectionKind| subscribed_kinds.contains(kind) && (readiness.is_some() || *kind != HostServices::kind());
     let sections = view.configs.get(&node).into_iter().flat_map(|signed| &signed.config.sections);
     sections.filter(|section| is_answered(&section.kind)).map(|section| (section.kind.clone(), section.body.clone())).collect()
 }
 
 /// Like [`host_of`], for a host for which programs have registered services. Also returns these services.
-fn registered_host_of(view: &View, node: NodeId, registered: &RegisteredHost) -> Option<(PublishedHost, Vec<Service>)> {
-    let host = ServiceHost::of(view, node)?;
+fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Option<(PublishedHost, Vec<ServiceEntry>)> {
+    // The zone decodes the published services itself, because it keeps the last valid ones.
+    let host = CatalogHost::with_published(view, node, HostServices::default())?;
     let mut sections = published_sections(view, node, host.readiness);
     // An invalid section stays as it is, so that it is reported.
     if sections.get(&HostSection::kind()).is_none_or(|published| HostSection::decode(published).is_ok()) {
         sections.insert(HostSection::kind(), HostSection { addresses: host.addresses }.encode().into());
     }
-    let services = host.services.into_iter().filter(|(_, registration)| registration.is_some() && host.readiness.is_some());
-    let services = services.map(|(service, _)| service).collect();
+    let services = if host.readiness.is_some() { registered.entries } else { Vec::new() };
     let config_seq = view.configs.get(&node).map_or(0, |signed| signed.config.seq.0);
     let published = PublishedHost {
         name: host.name,

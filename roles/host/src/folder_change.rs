@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use hivemind_types::ids::NodeName;
 
-use crate::file::{HostFile, HostFileError};
+use crate::file::{HostDefinition, HostFile, HostFileError};
 
 /// The difference between two states of a folder: what to publish, and which errors to report.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FolderChange {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FolderUpdate<Host = HostDefinition> {
     /// Hosts that are new or have new content, by name.
-    pub changed: Vec<HostFile>,
+    pub changed: Vec<Host>,
     /// Hosts that no longer exist.
     pub removed: Vec<NodeName>,
     /// All errors of each file whose errors changed, by file and line.
@@ -20,7 +20,22 @@ pub struct FolderChange {
     pub corrected: Vec<PathBuf>,
 }
 
-impl FolderChange {
+/// A [`FolderUpdate`] whose hosts have only the released options of services.
+pub type FolderChange = FolderUpdate<HostFile>;
+
+impl<Host> Default for FolderUpdate<Host> {
+    fn default() -> Self {
+        FolderUpdate { changed: Vec::new(), removed: Vec::new(), errors: Vec::new(), corrected: Vec::new() }
+    }
+}
+
+impl<Host> FolderUpdate<Host> {
+    /// The same change, with its hosts in the other shape.
+    pub fn convert<Other: From<Host>>(self) -> FolderUpdate<Other> {
+        let FolderUpdate { changed, removed, errors, corrected } = self;
+        FolderUpdate { changed: changed.into_iter().map(Other::from).collect(), removed, errors, corrected }
+    }
+
     /// Whether nothing changed.
     pub fn is_empty(&self) -> bool {
         self.changed.is_empty() && self.removed.is_empty() && self.errors.is_empty() && self.corrected.is_empty()
@@ -33,7 +48,7 @@ pub(crate) struct ReportedErrors(BTreeMap<PathBuf, Vec<HostFileError>>);
 
 impl ReportedErrors {
     /// Takes all current errors, and adds those of files whose errors changed, and the corrected files, to `change`.
-    pub(crate) fn update(&mut self, current: Vec<HostFileError>, change: &mut FolderChange) {
+    pub(crate) fn update(&mut self, current: Vec<HostFileError>, change: &mut FolderUpdate) {
         let mut by_file: BTreeMap<PathBuf, Vec<HostFileError>> = BTreeMap::new();
         for error in current {
             by_file.entry(error.file.clone()).or_default().push(error);

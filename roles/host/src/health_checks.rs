@@ -1,281 +1,263 @@
-//! Runs the health checks of the services on this host.
+//! The results of all health checks of this host, and when they are published.
 
-use std::collections::BTreeMap;
-use std::hash::{BuildHasher as _, RandomState};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_sections::limits::short_line;
-use hivemind_sections::{Health, HealthStatus, Service, ServiceSection};
-use hivemind_supervisor::{ProblemSources, Supervisor};
+use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey};
+use hivemind_sections::{Health, HealthStatus, ServiceSelector};
+use hivemind_supervisor::ProblemSources;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until};
 
-use crate::file::{CheckTarget, HealthCheck};
-use crate::http_probe::{HttpProbe, connect};
-use crate::program_probe;
-use crate::service_state::ServiceState;
+use crate::file::ServiceDefinitions;
+use crate::probe_task::{ProbeTask, Results};
 
 /// A change of health is published at once. Further changes within this time after it are published together.
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A new reason alone, such as another error message of a check that already failed, is published at most this often.
-pub(crate) const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
+const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// A service of this host: its name and port.
-type ServiceKey = (String, u16);
-pub(crate) type Results = BTreeMap<ServiceKey, Health>;
+const NO_REPORT: &str = "no report yet";
+
+/// What a service has said about itself.
+#[derive(Clone, Debug)]
+pub(crate) struct Report {
+    pub(crate) health: Health,
+    pub(crate) at: Instant,
+}
+
+/// The last report of each check.
+pub(crate) type Reports = BTreeMap<CheckKey, Report>;
+
+/// The beginning of a failure.
+struct Failure {
+    since: Instant,
+    output: String,
+}
 
 /// The running health checks and their results.
 pub(crate) struct HealthChecks {
     /// Each set has one task, which ends with it.
-    running: BTreeMap<ServiceKey, (HealthCheck, JoinSet<()>)>,
-    results: watch::Sender<Results>,
+    probes: BTreeMap<CheckKey, (ProbeTask, JoinSet<()>)>,
+    /// When each valid report expires, and its lifetime.
+    expiries: BTreeMap<CheckKey, (Instant, Duration)>,
+    latest: watch::Sender<Results>,
     changes: watch::Receiver<Results>,
-    /// The results that were returned.
-    returned: Results,
-    /// When the next change of a status may be returned.
-    next_publish: Instant,
-    /// When the next change of an output may be returned.
+    /// The results that the host publishes.
+    accepted: Results,
+    /// When the next change of a status may be accepted.
+    next_status: Instant,
+    /// When the next change of an output may be accepted.
     next_output: Instant,
-    /// The failing services, with the output when they began to fail.
-    failing: BTreeMap<ServiceKey, String>,
-    /// What the services report about themselves.
-    state: watch::Receiver<ServiceState>,
+    failures: BTreeMap<CheckKey, Failure>,
     /// Gets the failures of the tasks.
     problems: ProblemSources,
 }
 
+fn failing(output: String) -> Health {
+    Health { status: HealthStatus::Failing, output }
+}
+
+fn expired(lifetime: Duration) -> Health {
+    failing(format!("no report within {} s", lifetime.as_secs_f64()))
+}
+
+fn result_in(results: &Results, key: &CheckKey, check: &CheckSpec) -> Option<Health> {
+    results.get(key).cloned().or(check.first_status.map(|status| Health { status, output: String::new() }))
+}
+
+fn by_key(entries: &[ServiceEntry]) -> BTreeMap<ServiceKey, &ServiceEntry> {
+    entries.iter().map(|entry| (entry.key(), entry)).collect()
+}
+
 impl HealthChecks {
-    pub(crate) fn new(state: watch::Receiver<ServiceState>, problems: ProblemSources) -> Self {
-        let (results, changes) = watch::channel(Results::new());
-        let (running, returned, now) = (BTreeMap::new(), Results::new(), Instant::now());
-        HealthChecks { running, results, changes, returned, next_publish: now, next_output: now, failing: BTreeMap::new(), state, problems }
+    pub(crate) fn new(problems: ProblemSources) -> Self {
+        let (latest, changes) = watch::channel(Results::new());
+        HealthChecks {
+            probes: BTreeMap::new(),
+            expiries: BTreeMap::new(),
+            latest,
+            changes,
+            accepted: Results::new(),
+            next_status: Instant::now(),
+            next_output: Instant::now(),
+            failures: BTreeMap::new(),
+            problems,
+        }
     }
 
     /// Replaces the checks. Unchanged checks keep their results.
-    pub(crate) fn set(&mut self, checks: &[HealthCheck]) {
-        self.running.retain(|_, (running, _)| checks.contains(running));
-        let running = &self.running;
-        // This is not a new result, which `changed` waits for.
-        self.results.send_if_modified(|results| {
-            results.retain(|key, _| running.contains_key(key));
-            false
-        });
-        self.returned.retain(|key, _| running.contains_key(key));
-        self.failing.retain(|key, _| running.contains_key(key));
-        for check in checks {
-            self.running.entry((check.service.clone(), check.port)).or_insert_with(|| {
+    pub(crate) fn set(&mut self, services: &ServiceDefinitions, reports: &Reports) {
+        let entries = by_key(&services.entries);
+        let mut wanted = BTreeMap::new();
+        let mut waiting = BTreeMap::new();
+        for (key, check) in &services.checks {
+            if check.probe == Probe::Report {
+                waiting.insert(key, check);
+            } else {
+                let service = key.service.as_ref().and_then(|service| entries.get(service));
+                wanted.insert(key, ProbeTask::new(check, service.map(|entry| ServiceSelector::from(*entry))));
+            }
+        }
+        self.probes.retain(|key, (running, _)| wanted.get(key) == Some(running));
+        let stays = |key: &CheckKey| self.probes.contains_key(key) || waiting.contains_key(key);
+        self.latest.send_modify(|results| results.retain(|key, _| stays(key)));
+        self.accepted.retain(|key, _| stays(key));
+        self.failures.retain(|key, _| stays(key));
+        self.expiries.clear();
+        for (key, check) in waiting {
+            self.set_report(key, check, reports.get(key));
+        }
+        for (key, probe) in wanted {
+            self.probes.entry(key.clone()).or_insert_with(|| {
                 let mut task = JoinSet::new();
-                let supervisor = self.problems.supervisor(format!("checks the service `{}` on port {}", check.service, check.port));
-                task.spawn(run_supervised(check.clone(), supervisor, self.state.clone(), self.results.clone()));
-                (check.clone(), task)
+                let supervisor = self.problems.supervisor(format!("runs the check {:?}", key.id));
+                task.spawn(probe.clone().run_supervised(key.clone(), supervisor, self.latest.clone()));
+                (probe, task)
             });
         }
     }
 
-    /// The services with the results of their checks, as far as [`changed`](Self::changed) has returned them. A service is never published
-    /// as passing before that is known: while a check has no result, the service stays as in `published`, which omits a new one. `None` if a
-    /// result is missing and this process has published nothing yet.
-    pub(crate) fn with_results(&self, section: &ServiceSection, published: Option<&ServiceSection>) -> Option<ServiceSection> {
-        let mut services = Vec::new();
-        for service in &section.services {
-            let key = (service.name.clone(), service.port);
-            let health = match self.returned.get(&key) {
-                _ if !self.running.contains_key(&key) => None,
-                Some(health) => Some(health.clone()),
-                None => {
-                    let is_same = |one: &&Service| (&one.name, one.port) == (&service.name, service.port);
-                    let Some(before) = published?.services.iter().find(is_same) else { continue };
-                    before.health.clone()
-                }
-            };
-            services.push(Service { health, ..service.clone() });
-        }
-        Some(ServiceSection { services })
-    }
-
-    /// Waits for new results. Changes of a status are returned at most once a second, and those of an output every 30 s. The first result of a check is returned at once, and is
-    /// not such a change: if the service fails right after it started, that is published at once too. Cancel safe.
-    pub(crate) async fn changed(&mut self) {
-        loop {
-            let latest = self.changes.borrow_and_update().clone();
-            let has_first_result = latest.keys().any(|key| !self.returned.contains_key(key));
-            let has_new_status =
-                self.returned.iter().any(|(key, health)| latest.get(key).map(|latest| latest.status) != Some(health.status));
-            let has_change = self.returned.iter().any(|(key, health)| latest.get(key) != Some(health));
-            let due = if has_new_status { self.next_publish } else { self.next_output };
-            let now = Instant::now();
-            if has_first_result || (has_change && now >= due) {
-                if has_new_status {
-                    self.next_publish = now + PUBLISH_INTERVAL;
-                }
-                self.next_output = now + OUTPUT_INTERVAL;
-                let failing = latest.iter().filter(|(_, health)| health.status == HealthStatus::Failing);
-                let mut before = std::mem::take(&mut self.failing);
-                self.failing =
-                    failing.map(|(key, health)| before.remove_entry(key).unwrap_or_else(|| (key.clone(), health.output.clone()))).collect();
-                self.returned = latest;
-                return;
-            }
-            tokio::select! {
-                changed = self.changes.changed() => changed.expect("this has the sender"),
-                () = sleep_until(due), if has_change => {}
-            }
-        }
-    }
-
-    /// What operators should know: the failing checks, unless the service is drained. A problem stays the same while a service fails.
-    pub(crate) fn problems(&self, state: &ServiceState) -> Vec<String> {
-        let failing = self.failing.iter().filter(|((name, port), _)| !state.is_drained(name, *port));
-        failing.map(|((name, port), output)| format!("the health check of the service `{name}` on port {port} fails: {output}")).collect()
-    }
-}
-
-/// Runs a check until the task is ended.
-pub(crate) async fn run_supervised(
-    check: HealthCheck,
-    mut supervisor: Supervisor,
-    state: watch::Receiver<ServiceState>,
-    results: watch::Sender<Results>,
-) {
-    let task = || async {
-        match check.target {
-            CheckTarget::Report { ttl } => follow_reports(check.clone(), ttl, state.clone(), results.clone()).await,
-            _ => run(check.clone(), results.clone()).await,
-        }
-    };
-    while supervisor.must_restart(task(), std::future::pending::<()>()).await {
-        // The last result may be old. And while a check has none, the host publishes nothing after a start.
-        let health = Health { status: HealthStatus::Failing, output: "the task that runs the check has failed".to_owned() };
-        results.send_modify(|results| drop(results.insert((check.service.clone(), check.port), health)));
-    }
-}
-
-/// Probes a service again and again.
-async fn run(check: HealthCheck, results: watch::Sender<Results>) {
-    let mut http = HttpProbe::default();
-    let mut state = State::default();
-    // The first result is needed at once. Then the checks of many hosts that started together spread over the interval.
-    let mut next_check = Instant::now() + check.interval.mul_f64(random_fraction());
-    loop {
-        let no_answer = |_| Err(format!("no answer within {} s", check.timeout.as_secs_f64()));
-        let result = match &check.target {
-            CheckTarget::Http(target) => timeout(check.timeout, http.run(target)).await.unwrap_or_else(no_answer),
-            CheckTarget::Tcp { address } => {
-                let connected = async { connect(address).await.map(|_| (HealthStatus::Passing, String::new())) };
-                timeout(check.timeout, connected).await.unwrap_or_else(no_answer)
-            }
-            CheckTarget::Program { command } => program_probe::run(command, &check).await,
-            CheckTarget::Report { .. } => return,
-        };
-        let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
-        if let Some(health) = state.update(&check, status, &output) {
-            results.send_modify(|results| drop(results.insert((check.service.clone(), check.port), health)));
-        }
-        sleep_until(next_check).await;
-        next_check = Instant::now() + check.interval;
-    }
-}
-
-/// Publishes what a service reports about itself, until the task is ended.
-async fn follow_reports(check: HealthCheck, ttl: Duration, mut state: watch::Receiver<ServiceState>, results: watch::Sender<Results>) {
-    let mut last = None;
-    loop {
-        let report = state.borrow_and_update().last_report(&check.service, check.port).cloned();
-        let expiry = report.as_ref().map(|report| report.at + ttl).filter(|expiry| *expiry > Instant::now());
+    /// Sets the result of a check that waits for reports.
+    pub(crate) fn set_report(&mut self, key: &CheckKey, check: &CheckSpec, report: Option<&Report>) {
         let health = match report {
-            Some(report) if expiry.is_some() => report.health,
-            Some(_) => Health { status: HealthStatus::Failing, output: format!("no report within {} s", ttl.as_secs_f64()) },
-            None => Health { status: HealthStatus::Failing, output: "no report yet".to_owned() },
-        };
-        if last.replace(health.clone()).as_ref() != Some(&health) {
-            results.send_modify(|results| drop(results.insert((check.service.clone(), check.port), health)));
-        }
-        tokio::select! {
-            changed = state.changed() => if changed.is_err() { return },
-            () = sleep_until(expiry.unwrap_or_else(Instant::now)), if expiry.is_some() => {}
-        }
-    }
-}
-
-/// A random number from 0 to 1, from the seed of a hash map. It need not be unpredictable.
-fn random_fraction() -> f64 {
-    f64::from(RandomState::new().hash_one(()) as u32) / f64::from(u32::MAX)
-}
-
-/// Decides when the results of a check change the health of the service.
-#[derive(Debug, Default)]
-struct State {
-    /// `None` before the first result.
-    health: Option<Health>,
-    /// The number of results in a row that contradict the status.
-    contradictions: u32,
-}
-
-impl State {
-    /// Returns the new health if it changed. The first result counts at once.
-    fn update(&mut self, check: &HealthCheck, status: HealthStatus, output: &str) -> Option<Health> {
-        let health = Health { status, output: short_line(output) };
-        let needed = match self.health.as_ref().map(|health| health.status) {
-            Some(before) if before == status => {
-                self.contradictions = 0;
-                return (self.health.replace(health.clone()).as_ref() != Some(&health)).then_some(health);
+            Some(report) if report.at + check.interval > Instant::now() => {
+                self.expiries.insert(key.clone(), (report.at + check.interval, check.interval));
+                report.health.clone()
             }
-            Some(HealthStatus::Failing) => check.successes,
-            Some(_) if status == HealthStatus::Failing => check.failures,
-            Some(_) | None => 1,
+            Some(_) => expired(check.interval),
+            None if check.first_status.is_some() => failing(String::new()),
+            None => failing(NO_REPORT.to_owned()),
         };
-        self.contradictions += 1;
-        if self.contradictions < needed {
+        self.latest.send_modify(|results| drop(results.insert(key.clone(), health)));
+    }
+
+    /// Waits until no check depends on its first status any more.
+    pub(crate) async fn first_results(&mut self, services: &ServiceDefinitions) {
+        let has_all =
+            |results: &Results| services.checks.iter().all(|(key, check)| check.first_status.is_none() || results.contains_key(key));
+        self.changes.wait_for(has_all).await.map(drop).expect("this has the sender");
+    }
+
+    /// Lets the next [`accept`](Self::accept) take a new status without a delay, because a client waits for it.
+    pub(crate) fn hurry(&mut self) {
+        self.next_status = Instant::now();
+    }
+
+    /// When the latest results may be published, and whether a status has changed. `None` if they are not new.
+    fn due(&self, latest: &Results) -> Option<(Instant, bool)> {
+        if *latest == self.accepted {
             return None;
         }
-        *self = State { health: Some(health.clone()), contradictions: 0 };
-        Some(health)
+        let is_important = |old: &Health, new: &Health| old.status != new.status || (old.output.is_empty() && !new.output.is_empty());
+        let has_new_status = self.accepted.iter().any(|(key, old)| latest.get(key).is_some_and(|new| is_important(old, new)));
+        // A first result is not a change. If the service fails right after it, that is published at once too.
+        let due = match latest.keys().any(|key| !self.accepted.contains_key(key)) {
+            true => Instant::now(),
+            false if has_new_status => self.next_status,
+            false => self.next_output,
+        };
+        Some((due, has_new_status))
+    }
+
+    /// Takes the latest results if they are due. Returns whether it did.
+    pub(crate) fn accept(&mut self) -> bool {
+        let latest = self.latest.borrow();
+        let Some((_, has_new_status)) = self.due(&latest).filter(|(due, _)| *due <= Instant::now()) else { return false };
+        self.accepted.clone_from(&latest);
+        let now = Instant::now();
+        if has_new_status {
+            self.next_status = now + PUBLISH_INTERVAL;
+        }
+        self.next_output = now + OUTPUT_INTERVAL;
+        for (key, health) in &self.accepted {
+            if health.status == HealthStatus::Failing {
+                self.failures.entry(key.clone()).or_insert_with(|| Failure { since: now, output: health.output.clone() });
+            } else {
+                self.failures.remove(key);
+            }
+        }
+        true
+    }
+
+    /// Waits until new results are [accepted](Self::accept). Cancel safe.
+    pub(crate) async fn changed(&mut self) {
+        loop {
+            let now = Instant::now();
+            for (key, (_, lifetime)) in self.expiries.extract_if(.., |_, (expiry, _)| *expiry <= now) {
+                self.latest.send_modify(|results| drop(results.insert(key, expired(lifetime))));
+            }
+            self.changes.mark_unchanged();
+            if self.accept() {
+                return;
+            }
+            let due = self.due(&self.latest.borrow()).map(|(due, _)| due);
+            let due = self.expiries.values().map(|(expiry, _)| *expiry).chain(due).min();
+            tokio::select! {
+                changed = self.changes.changed() => changed.expect("this has the sender"),
+                () = sleep_until(due.unwrap_or(now)), if due.is_some() => {}
+            }
+        }
+    }
+
+    /// The services with the accepted results. A service is never published as passing before that is known. While a check has no result, the
+    /// service keeps the results in `published`, and a new one is left out. `None` if that happens before this process has published anything.
+    pub(crate) fn to_publish(&self, definitions: &ServiceDefinitions, published: Option<&HostServices>) -> Option<HostServices> {
+        let mut services = definitions.with_results(|key, check| result_in(&self.accepted, key, check));
+        let unknown = definitions.checks.iter().filter(|(key, check)| check.first_status.is_none() && !self.accepted.contains_key(key));
+        let unknown: BTreeSet<&ServiceKey> = unknown.filter_map(|(key, _)| key.service.as_ref()).collect();
+        if unknown.is_empty() {
+            return Some(services);
+        }
+        let before = by_key(&published?.entries);
+        services.entries.retain(|entry| !unknown.contains(&entry.key()) || before.contains_key(&entry.key()));
+        for entry in services.entries.iter_mut().filter(|entry| unknown.contains(&entry.key())) {
+            entry.checks = before[&entry.key()].checks.clone();
+        }
+        Some(services)
+    }
+
+    /// The services with the latest results, which may not be published yet.
+    pub(crate) fn current(&self, definitions: &ServiceDefinitions) -> HostServices {
+        let latest = self.latest.borrow();
+        definitions.with_results(|key, check| result_in(&latest, key, check))
+    }
+
+    /// When a check began to fail, if it does.
+    pub(crate) fn failing_since(&self, key: &CheckKey) -> Option<Instant> {
+        self.failures.get(key).map(|failure| failure.since)
+    }
+
+    /// The failing checks of the published services that are not drained. A problem stays the same while a check fails.
+    pub(crate) fn problems(&self, published: &HostServices) -> Vec<String> {
+        let entries = by_key(&published.entries);
+        let describe = |(key, failure): (&CheckKey, &Failure)| {
+            let output = if failure.output.is_empty() { "`hivemind service list` shows its state" } else { &failure.output };
+            let Some(service) = &key.service else { return Some(format!("the health check {:?} of the host fails: {output}", key.id)) };
+            let entry = entries.get(service).filter(|entry| entry.drain.is_none())?;
+            let id = entry.id.as_ref().map(|id| format!(" with the id {id:?}")).unwrap_or_default();
+            Some(format!("the health check of the service `{}` on port {}{id} fails: {output}", entry.label(), entry.port))
+        };
+        self.failures.iter().filter_map(describe).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use hivemind_sections::limits::MAX_CHECK_OUTPUT;
-
+    use hivemind_sections::catalog::UrlProbe;
     use tokio::net::TcpListener;
 
     use super::*;
 
-    fn check(target: CheckTarget) -> HealthCheck {
-        let (interval, timeout) = (Duration::from_secs(1), Duration::from_secs(5));
-        HealthCheck { service: "web".to_owned(), port: 80, target, interval, timeout, failures: 3, successes: 2 }
-    }
-
-    #[test]
-    fn the_health_changes_after_enough_results_in_a_row() {
-        let check = check(CheckTarget::Tcp { address: "a:1".to_owned() });
-        let mut state = State::default();
-        let mut results = |text: &str| -> String {
-            let update = |char| {
-                let status = match char {
-                    '+' => HealthStatus::Passing,
-                    '!' => HealthStatus::Warning,
-                    _ => HealthStatus::Failing,
-                };
-                let Some(Health { status, output }) = state.update(&check, status, &"x\ny".repeat(100)) else { return '.' };
-                assert!(output.len() == MAX_CHECK_OUTPUT && !output.contains('\n'), "{output}");
-                match status {
-                    HealthStatus::Passing => 'P',
-                    HealthStatus::Warning => 'W',
-                    HealthStatus::Failing => 'F',
-                }
-            };
-            text.chars().map(update).collect()
-        };
-        assert_eq!(results("-++-+--+---++"), "F.P.......F.P");
-        assert_eq!(results("!!+--!---!!"), "W.P..W..F.W");
+    fn key(port: u16) -> CheckKey {
+        CheckKey::only(ServiceKey::Port("web".to_owned(), port))
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_failure_right_after_the_first_result_is_returned_at_once_and_further_changes_once_a_second() {
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, ProblemSources::default());
+        let mut checks = HealthChecks::new(ProblemSources::default());
         let start = Instant::now();
         for (port, status, seconds) in [
             (80, HealthStatus::Passing, 0),
@@ -285,64 +267,47 @@ mod tests {
             (81, HealthStatus::Passing, 2),
         ] {
             let health = Health { status, output: String::new() };
-            checks.results.send_modify(|results| drop(results.insert(("web".to_owned(), port), health)));
+            checks.latest.send_modify(|results| drop(results.insert(key(port), health)));
             checks.changed().await;
-            assert_eq!((checks.returned[&("web".to_owned(), port)].status, start.elapsed().as_secs()), (status, seconds));
+            assert_eq!((checks.accepted[&key(port)].status, start.elapsed().as_secs()), (status, seconds));
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_new_reason_of_a_failing_check_is_returned_every_30_s_and_is_not_a_new_problem() {
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, ProblemSources::default());
+        let mut checks = HealthChecks::new(ProblemSources::default());
         let start = Instant::now();
         for (output, seconds) in [("answers 500", 0), ("answers 404", 30)] {
-            let health = Health { status: HealthStatus::Failing, output: output.to_owned() };
-            checks.results.send_modify(|results| drop(results.insert(("web".to_owned(), 80), health)));
+            checks.latest.send_modify(|results| drop(results.insert(key(80), failing(output.to_owned()))));
             checks.changed().await;
-            assert_eq!((checks.returned[&("web".to_owned(), 80)].output.as_str(), start.elapsed().as_secs()), (output, seconds));
+            assert_eq!((checks.accepted[&key(80)].output.as_str(), start.elapsed().as_secs()), (output, seconds));
         }
-        let mut state = ServiceState::default();
-        assert!(matches!(&checks.problems(&state)[..], [problem] if problem.ends_with("fails: answers 500")));
-        state.set_drained(&["web:80".parse().unwrap()], true, None);
-        assert_eq!(checks.problems(&state), Vec::<String>::new());
-        let check = check(CheckTarget::Tcp { address: "a:1".to_owned() });
-        let mut last = State::default();
-        let outputs = ["500", "500", "404"].map(|output| last.update(&check, HealthStatus::Failing, output).map(|health| health.output));
-        assert_eq!(outputs, [Some("500".to_owned()), None, Some("404".to_owned())]);
+        let mut published = HostServices::new(vec![ServiceEntry::new("web", 80)]);
+        assert!(matches!(&checks.problems(&published)[..], [problem] if problem.ends_with("fails: answers 500")));
+        published.entries[0].drain = Some(String::new());
+        assert_eq!(checks.problems(&published), Vec::<String>::new());
     }
 
     #[tokio::test]
     async fn a_service_is_published_with_the_result_of_its_first_check() {
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, ProblemSources::default());
-        let section = ServiceSection { services: vec![Service::new("web", 80), Service::new("db", 5432)] };
-        assert_eq!(checks.with_results(&section, None), Some(section.clone()));
+        let mut checks = HealthChecks::new(ProblemSources::default());
+        let mut services =
+            ServiceDefinitions { entries: vec![ServiceEntry::new("web", 80), ServiceEntry::new("db", 5432)], checks: Vec::new() };
+        let unchecked = checks.to_publish(&services, None).expect("nothing is missing");
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let check = check(CheckTarget::Tcp { address: listener.local_addr().unwrap().to_string() });
-        checks.set(std::slice::from_ref(&check));
-        assert_eq!(checks.with_results(&section, None), None, "after a start, what was published before stays");
-        assert_eq!(checks.with_results(&section, Some(&section)), Some(section.clone()), "a service that gets a check stays as it was");
-        let without_web = ServiceSection { services: vec![Service::new("db", 5432)] };
-        assert_eq!(checks.with_results(&section, Some(&without_web)), Some(without_web), "a new service waits, but not the others");
+        let mut check = CheckSpec::default();
+        check.probe = Probe::Url(UrlProbe::new(format!("tcp://{}", listener.local_addr().unwrap())));
+        check.timeout = Duration::from_secs(30);
+        services.checks.push((key(80), check));
+        checks.set(&services, &Reports::new());
+        assert_eq!(checks.to_publish(&services, None), None, "after a start, what was published before stays");
+        assert_eq!(checks.to_publish(&services, Some(&unchecked)), Some(unchecked), "a service that gets a check stays as it was");
+        let without_web = HostServices::new(vec![ServiceEntry::new("db", 5432)]);
+        assert_eq!(checks.to_publish(&services, Some(&without_web)), Some(without_web), "a new service waits, but not the others");
         checks.changed().await;
-        let services = checks.with_results(&section, None).expect("complete").services;
-        assert_eq!((services[0].health.as_ref().map(|health| health.status), &services[1].health), (Some(HealthStatus::Passing), &None));
-        checks.set(&[check]);
-        assert!(checks.with_results(&section, None).is_some(), "an unchanged check keeps its result");
-        checks.set(&[]);
-        assert_eq!(checks.with_results(&section, None), Some(section));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_check_whose_task_ends_is_a_problem_and_does_not_pass() {
-        let (sender, mut problems) = watch::channel(Vec::new());
-        let sources = ProblemSources::new(hivemind_types::role::ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
-        // The task ends, because the sender of the reports is gone.
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, sources);
-        checks.set(&[check(CheckTarget::Report { ttl: Duration::from_secs(30) })]);
-        problems.wait_for(|problems| problems.iter().any(|problem| problem.contains("`web` on port 80"))).await.unwrap();
-        checks.changed().await;
-        assert_eq!(checks.problems(&ServiceState::default()).len(), 1);
-        checks.set(&[]);
-        problems.wait_for(Vec::is_empty).await.unwrap();
+        let checked = checks.to_publish(&services, None).expect("complete");
+        assert_eq!(checked.checks().map(|(_, check)| check.health.status).collect::<Vec<_>>(), [HealthStatus::Passing]);
+        checks.set(&services, &Reports::new());
+        assert_eq!(checks.to_publish(&services, None), Some(checked), "an unchanged check keeps its result");
     }
 }

@@ -1,49 +1,75 @@
 //! Runs the health checks of a host for a program that reads the host files itself, such as `hivemind-lite`.
 
+use hivemind_sections::catalog::{HostServices, Probe};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::role::ProblemReporter;
-use tokio::sync::watch;
+use hivemind_types::wire::host_config::Section;
 
-use crate::file::{CheckTarget, HostFile};
-use crate::health_checks::HealthChecks;
-use crate::service_state::ServiceState;
+use crate::file::{HostDefinition, HostFile};
+use crate::health_checks::{HealthChecks, Reports};
 
 /// The running health checks of one host. Services that would report their own health count as having no check.
 pub struct HostChecker {
     checks: HealthChecks,
-    host: HostFile,
-    /// What [`next`](Self::next) has returned last.
-    returned: Option<HostFile>,
+    host: HostDefinition,
+    /// The services that were returned last.
+    returned: Option<HostServices>,
+    /// Whether the host has changed since then.
+    is_new: bool,
     problems: ProblemReporter,
 }
 
 impl HostChecker {
     /// Starts the checks of `host`. Call it within a tokio runtime. `problems` gets the failing checks.
-    pub fn start(host: HostFile, problems: ProblemReporter) -> Self {
+    pub fn new(host: HostDefinition, problems: ProblemReporter) -> Self {
         let sources = ProblemSources::new(problems);
-        let checks = HealthChecks::new(watch::channel(ServiceState::default()).1, sources.clone());
-        let mut checker = HostChecker { checks, host: HostFile::empty(host.name.clone()), returned: None, problems: sources.source() };
-        checker.set(host);
+        let checks = HealthChecks::new(sources.clone());
+        let mut checker = HostChecker { checks, host: host.clone(), returned: None, is_new: true, problems: sources.source() };
+        checker.update(host);
         checker
     }
 
     /// Continues with a new version of the host file. Unchanged checks keep their results.
-    pub fn set(&mut self, mut host: HostFile) {
-        host.checks.retain(|check| !matches!(check.target, CheckTarget::Report { .. }));
-        self.checks.set(&host.checks);
+    pub fn update(&mut self, host: HostDefinition) {
+        let HostDefinition { file, mut services } = host;
+        services.checks.retain(|(_, check)| check.probe != Probe::Report);
+        self.checks.set(&services, &Reports::new());
+        let host = HostDefinition::new(file, services);
+        self.is_new |= host != self.host;
         self.host = host;
     }
 
-    /// Waits until the host with the results of its checks differs from what this has returned before. Cancel safe.
-    pub async fn next(&mut self) -> HostFile {
+    /// Waits until the host or the results of its checks have changed, and returns the sections to publish. Cancel safe.
+    pub async fn next_sections(&mut self) -> Vec<Section> {
+        let services = self.next_services().await;
+        self.host.sections(&services)
+    }
+
+    async fn next_services(&mut self) -> HostServices {
         loop {
-            self.problems.set(self.checks.problems(&ServiceState::default()));
-            let service = self.checks.with_results(&self.host.service, self.returned.as_ref().map(|returned| &returned.service));
-            let checked = service.map(|service| HostFile { service, ..self.host.clone() });
-            if let Some(checked) = checked.filter(|checked| self.returned.as_ref() != Some(checked)) {
-                return self.returned.insert(checked).clone();
+            let services = self.checks.to_publish(&self.host.services, self.returned.as_ref());
+            if let Some(services) = services.filter(|services| self.is_new || self.returned.as_ref() != Some(services)) {
+                self.is_new = false;
+                self.problems.set(self.checks.problems(&services));
+                return self.returned.insert(services).clone();
             }
             self.checks.changed().await;
         }
+    }
+
+    /// Like [`new`](Self::new), for the released shape of a host.
+    pub fn start(host: HostFile, problems: ProblemReporter) -> Self {
+        HostChecker::new(host.into(), problems)
+    }
+
+    /// Like [`update`](Self::update), for the released shape of a host.
+    pub fn set(&mut self, host: HostFile) {
+        self.update(host.into());
+    }
+
+    /// Like [`next_sections`](Self::next_sections), but returns the released shape of the host.
+    pub async fn next(&mut self) -> HostFile {
+        let services = self.next_services().await;
+        HostFile { service: (&services).into(), ..self.host.file.clone() }
     }
 }

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use hivemind_types::ids::NodeName;
 
-use crate::file::{self, FileProblem, HostFile, HostFileError, HostFileRules, ParsedHost};
+use crate::file::{self, FileProblem, HostDefinition, HostFile, HostFileError, HostFileRules, ParsedHost};
 use crate::file_content::{FileContent, is_host_file};
-use crate::folder_change::{FolderChange, ReportedErrors};
+use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
 
 /// The hosts of one folder. It does not access the file system: the caller reads the files.
 #[derive(Debug)]
@@ -22,11 +22,11 @@ pub struct HostSet {
 #[derive(Debug, Default)]
 struct FileState {
     /// The last valid version. It is not active while another file uses its host name.
-    latest: Option<HostFile>,
+    latest: Option<HostDefinition>,
     /// Line and column of the host name in `latest`.
     name_location: (usize, usize),
     /// The version that is active. No two active hosts have the same name.
-    active: Option<HostFile>,
+    active: Option<HostDefinition>,
     /// The errors in the current content of the file.
     errors: Vec<HostFileError>,
 }
@@ -39,20 +39,25 @@ impl HostSet {
 
     /// The active hosts, by name.
     pub fn hosts(&self) -> BTreeMap<&NodeName, &HostFile> {
-        self.files.values().filter_map(|state| state.active.as_ref()).map(|host| (&host.name, host)).collect()
+        self.active().into_iter().map(|(name, host)| (name, &host.file)).collect()
+    }
+
+    fn active(&self) -> BTreeMap<&NodeName, &HostDefinition> {
+        self.files.values().filter_map(|state| state.active.as_ref()).map(|host| (host.name(), host)).collect()
     }
 
     /// Updates the hosts from files that were read again and files that were removed. Other files keep their state.
     /// Paths that are not [host files](is_host_file) are ignored.
     pub fn update(&mut self, mut read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderChange {
         read.retain(|path, _| is_host_file(path));
-        self.update_all(read, removed)
+        self.update_all(read, removed).convert()
     }
 
     /// Like [`update`](Self::update), but accepts any file name.
-    pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderChange {
-        let before: BTreeMap<NodeName, HostFile> = self.hosts().into_iter().map(|(name, host)| (name.clone(), host.clone())).collect();
-        let mut change = FolderChange::default();
+    pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderUpdate {
+        let before: BTreeMap<NodeName, HostDefinition> =
+            self.active().into_iter().map(|(name, host)| (name.clone(), host.clone())).collect();
+        let mut change = FolderUpdate::default();
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
             let parsed = content.bytes(&path).and_then(|bytes| file::parse_host(&path, bytes, None, &self.rules));
@@ -68,8 +73,8 @@ impl HostSet {
         }
         let conflicts = self.activate_latest();
         self.report_errors(&conflicts, &mut change);
-        let after = self.hosts();
-        change.changed = after.values().filter(|host| before.get(&host.name) != Some(**host)).map(|host| (*host).clone()).collect();
+        let after = self.active();
+        change.changed = after.values().filter(|host| before.get(host.name()) != Some(**host)).map(|host| (*host).clone()).collect();
         change.removed = before.keys().filter(|name| !after.contains_key(name)).cloned().collect();
         change
     }
@@ -87,8 +92,8 @@ impl HostSet {
             for (path, state) in &self.files {
                 let host = if losers.contains_key(path) { &state.active } else { &state.latest };
                 let Some(host) = host else { continue };
-                let owner = owners.entry(&host.name).or_insert(path);
-                if state.active.as_ref().is_some_and(|active| active.name == host.name) {
+                let owner = owners.entry(host.name()).or_insert(path);
+                if state.active.as_ref().is_some_and(|active| active.name() == host.name()) {
                     *owner = path;
                 }
             }
@@ -97,7 +102,7 @@ impl HostSet {
                 .iter()
                 .filter(|(path, _)| !losers.contains_key(*path))
                 .filter_map(|(path, state)| {
-                    let owner = owners.get(&state.latest.as_ref()?.name)?;
+                    let owner = owners.get(state.latest.as_ref()?.name())?;
                     (*owner != path).then(|| (path.clone(), (*owner).clone()))
                 })
                 .collect();
@@ -114,7 +119,7 @@ impl HostSet {
         losers
     }
 
-    fn report_errors(&mut self, conflicts: &BTreeMap<PathBuf, PathBuf>, change: &mut FolderChange) {
+    fn report_errors(&mut self, conflicts: &BTreeMap<PathBuf, PathBuf>, change: &mut FolderUpdate) {
         let errors_of = |(path, state): (&PathBuf, &FileState)| {
             let conflict = conflicts.get(path).zip(state.latest.as_ref()).map(|(other, host)| name_conflict(path, state, host, other));
             state.errors.iter().cloned().chain(conflict).collect::<Vec<_>>()
@@ -123,8 +128,8 @@ impl HostSet {
     }
 }
 
-fn name_conflict(path: &Path, state: &FileState, host: &HostFile, other: &Path) -> HostFileError {
+fn name_conflict(path: &Path, state: &FileState, host: &HostDefinition, other: &Path) -> HostFileError {
     let (line, column) = state.name_location;
-    let problem = FileProblem::DuplicateHostName { name: host.name.to_string(), other: other.to_owned() };
+    let problem = FileProblem::DuplicateHostName { name: host.name().to_string(), other: other.to_owned() };
     HostFileError { file: path.to_owned(), line, column, key: "name".to_owned(), problem }
 }

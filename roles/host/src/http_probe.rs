@@ -1,14 +1,14 @@
-//! The HTTP and HTTPS requests of health checks.
+//! The connections and requests of health checks.
 
 use std::io::ErrorKind;
 
 use hivemind_net::http::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue};
 use hivemind_net::http::{HttpSender, Method, SendError, StatusCode, request};
+use hivemind_sections::catalog::UrlProbe;
 use hivemind_sections::{HealthStatus, ShownUrl};
 use tokio::net::TcpStream;
 
-use crate::file::check_request::CheckRequest;
-use crate::file::{HttpTarget, Verification};
+use crate::file::check_url::{CheckUrl, Scheme};
 
 /// Requests the URL of one health check.
 #[derive(Default)]
@@ -19,16 +19,21 @@ pub(crate) struct HttpProbe {
 
 impl HttpProbe {
     /// Sends one request. The error says why the check fails.
-    pub(crate) async fn run(&mut self, target: &HttpTarget) -> Result<(HealthStatus, String), String> {
-        let HttpTarget { tls, address, path, body } = target;
-        let url = format!("{}://{address}{}", if tls.is_some() { "https" } else { "http" }, CheckRequest::parse(path).path);
+    pub(crate) async fn run(&mut self, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
+        let target = CheckUrl::parse(&probe.url).ok_or("the URL is not valid")?;
+        let CheckUrl { scheme, address, path } = &target;
+        let stream = connect(address).await?;
+        let url = match scheme {
+            Scheme::Tcp => return Ok((HealthStatus::Passing, String::new())),
+            Scheme::Http => format!("http://{address}{path}"),
+            Scheme::Https => format!("https://{address}{path}"),
+        };
         // The result is published to all readers of the cluster.
         let url = ShownUrl::new(&url);
-        let stream = connect(address).await?;
-        match self.send(stream, target).await.map_err(|error| format!("no valid answer from {url}: {error}"))? {
+        match self.send(stream, &target, probe).await.map_err(|error| format!("no valid answer from {url}: {error}"))? {
             (StatusCode::TOO_MANY_REQUESTS, _) => Ok((HealthStatus::Warning, format!("{url} answers 429 Too Many Requests"))),
             (status, _) if !status.is_success() && !status.is_redirection() => Err(format!("{url} answers {status}")),
-            (_, false) => Err(format!("the answer of {url} does not contain `{}`", body.as_deref().unwrap_or_default())),
+            (_, false) => Err(format!("the answer of {url} does not contain `{}`", probe.body.as_deref().unwrap_or_default())),
             (_, true) => Ok((HealthStatus::Passing, String::new())),
         }
     }
@@ -37,26 +42,25 @@ impl HttpProbe {
     async fn send(
         &mut self,
         stream: TcpStream,
-        target: &HttpTarget,
+        CheckUrl { scheme, address, path }: &CheckUrl,
+        probe: &UrlProbe,
     ) -> Result<(StatusCode, bool), Box<dyn std::error::Error + Send + Sync>> {
-        let HttpTarget { tls, address, path, body } = target;
-        let sender = self.sender.get_or_insert_with(|| match tls {
-            Some(Verification::Off) => HttpSender::accepting_any_certificate(),
-            Some(Verification::SystemRoots) | None => HttpSender::default(),
+        let sender = self.sender.get_or_insert_with(|| match probe.accepts_any_certificate {
+            true => HttpSender::accepting_any_certificate(),
+            false => HttpSender::default(),
         });
-        let CheckRequest { path, method, headers } = CheckRequest::parse(path);
         // Each check has a new connection, which shows that the service accepts them.
-        let mut request = request(method.parse()?, address, path).header(CONNECTION, "close").body(String::new())?;
+        let mut request = request(probe.method().parse()?, address, path).header(CONNECTION, "close").body(String::new())?;
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             request.headers_mut().insert(CONTENT_LENGTH, 0.into());
         }
-        for (name, value) in headers {
+        for (name, value) in &probe.headers {
             request.headers_mut().insert(name.parse::<HeaderName>()?, HeaderValue::from_bytes(value.as_bytes())?);
         }
         // The certificate must be valid for the name in the `Host` header.
         let site = request.headers()[HOST].to_str()?;
         let host = site.rsplit_once(':').filter(|_| !site.ends_with(']')).map_or(site, |(host, _)| host).trim_matches(['[', ']']);
-        let mut connection = match sender.open(stream, tls.map(|_| host)).await {
+        let mut connection = match sender.open(stream, (*scheme == Scheme::Https).then_some(host)).await {
             Err(SendError::Tls(error)) => {
                 self.sender = None;
                 let advice = if error.kind() == ErrorKind::NotFound { "; to accept any certificate, set check_verify = false" } else { "" };
@@ -65,7 +69,7 @@ impl HttpProbe {
             connection => connection?,
         };
         let answer = connection.send(request).await?;
-        match body {
+        match &probe.body {
             Some(expected) => Ok((answer.status, answer.contains(expected.as_bytes()).await?)),
             None => Ok((answer.status, true)),
         }
@@ -73,7 +77,7 @@ impl HttpProbe {
 }
 
 /// Opens a TCP connection to `host:port`.
-pub(crate) async fn connect(address: &str) -> Result<TcpStream, String> {
+async fn connect(address: &str) -> Result<TcpStream, String> {
     hivemind_net::connect_to(address).await.map_err(|error| format!("cannot connect to {address}: {error}"))
 }
 
@@ -104,7 +108,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         tokio::spawn(async move { answer(listener.accept().await.unwrap().0, &text).await });
-        let target = HttpTarget { tls: None, address, path: "/health".to_owned(), body: body.map(str::to_owned) };
+        let mut target = UrlProbe::new(format!("http://{address}/health"));
+        target.body = body.map(str::to_owned);
         HttpProbe::default().run(&target).await
     }
 
@@ -147,9 +152,10 @@ mod tests {
                 }
             }
         });
-        let target = |tls| HttpTarget { tls: Some(tls), address: address.clone(), path: "/health".to_owned(), body: None };
-        assert_eq!(HttpProbe::default().run(&target(Verification::Off)).await, Ok((HealthStatus::Passing, String::new())));
-        let refused = HttpProbe::default().run(&target(Verification::SystemRoots)).await;
+        let mut target = UrlProbe::new(format!("https://{address}/health"));
+        let refused = HttpProbe::default().run(&target).await;
+        target.accepts_any_certificate = true;
+        assert_eq!(HttpProbe::default().run(&target).await, Ok((HealthStatus::Passing, String::new())));
         assert!(refused.as_ref().is_err_and(|error| error.contains("certificate")), "{refused:?}");
     }
 }

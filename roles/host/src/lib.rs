@@ -14,18 +14,18 @@ mod host_checker;
 pub mod host_set;
 #[cfg(feature = "io")]
 mod http_probe;
-#[cfg(feature = "io")]
-mod instances;
-#[cfg(feature = "io")]
-mod local_services;
 pub mod merged_files;
 #[cfg(feature = "io")]
 mod own_addresses;
 #[cfg(feature = "io")]
+mod probe_task;
+#[cfg(feature = "io")]
 mod program_probe;
+#[cfg(feature = "io")]
+mod publisher;
 pub mod role;
 #[cfg(feature = "io")]
-mod service_state;
+mod services;
 #[cfg(feature = "io")]
 pub mod watch;
 
@@ -33,8 +33,8 @@ pub mod watch;
 pub use check::{check, check_merged, host_of_file};
 #[cfg(feature = "io")]
 pub use descriptor::{ROLE, file_rules, role_for_one_machine};
-pub use file::{HostFile, HostFileError, HostFileRules};
-pub use folder_change::FolderChange;
+pub use file::{HostDefinition, HostFile, HostFileError, HostFileRules};
+pub use folder_change::{FolderChange, FolderUpdate};
 #[cfg(feature = "io")]
 #[doc(inline)]
 pub use hivemind_net::is_local_address as is_own_address;

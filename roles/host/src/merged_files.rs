@@ -9,12 +9,12 @@ use std::path::Path;
 use std::path::PathBuf;
 
 #[cfg(feature = "io")]
-use hivemind_sections::ServiceSelector;
+use hivemind_sections::catalog::ServiceKey;
 use hivemind_types::ids::NodeName;
 
-use crate::file::{HostFile, HostFileError, HostFileRules, ParsedFile, merge};
+use crate::file::{HostDefinition, HostFile, HostFileError, HostFileRules, ParsedFile, merge};
 use crate::file_content::{FileContent, is_host_file};
-use crate::folder_change::{FolderChange, ReportedErrors};
+use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
 
 /// A host that is merged from several files, in the order of their names. It does not access the file system: the caller reads the files.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ enum ActiveVersion {
     /// There are no files: the host publishes nothing.
     Empty,
     /// The merged content of all files.
-    Host(Box<HostFile>),
+    Host(Box<HostDefinition>),
 }
 
 impl MergedHost {
@@ -45,7 +45,7 @@ impl MergedHost {
     /// The active version, if the files have been valid together.
     pub fn host(&self) -> Option<&HostFile> {
         match &self.active {
-            ActiveVersion::Host(host) => Some(host),
+            ActiveVersion::Host(host) => Some(&host.file),
             ActiveVersion::Unknown | ActiveVersion::Empty => None,
         }
     }
@@ -53,29 +53,29 @@ impl MergedHost {
     /// Updates the host from files that were read again and files that were removed. Other files keep their state.
     /// Paths that are not [host files](is_host_file) are ignored.
     ///
-    /// [`FolderChange::removed`] contains the host if there are no files. This includes the first call: it withdraws what
+    /// [`FolderUpdate::removed`] contains the host if there are no files. This includes the first call: it withdraws what
     /// an earlier process published.
     pub fn update(&mut self, mut read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderChange {
         read.retain(|path, _| is_host_file(path));
-        self.update_all(read, removed)
+        self.update_all(read, removed).convert()
     }
 
     /// Like [`update`](Self::update), but accepts any file name.
-    pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderChange {
+    pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderUpdate {
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
             let parsed = content.bytes(&path).and_then(|bytes| ParsedFile::parse(&path, bytes, &self.name, &self.rules));
             self.files.insert(path, parsed);
         }
-        let mut change = FolderChange::default();
+        let mut change = FolderUpdate::default();
         let errors = match self.merge() {
             Ok(host) => {
                 let version = if self.files.is_empty() { ActiveVersion::Empty } else { ActiveVersion::Host(Box::new(host)) };
                 if version != self.active {
                     self.active = version;
-                    match self.host() {
-                        Some(host) => change.changed.push(host.clone()),
-                        None => change.removed.push(self.name.clone()),
+                    match &self.active {
+                        ActiveVersion::Host(host) => change.changed.push((**host).clone()),
+                        ActiveVersion::Unknown | ActiveVersion::Empty => change.removed.push(self.name.clone()),
                     }
                 }
                 Vec::new()
@@ -87,7 +87,7 @@ impl MergedHost {
     }
 
     /// Merges all files, or returns all their errors.
-    fn merge(&self) -> Result<HostFile, Vec<HostFileError>> {
+    fn merge(&self) -> Result<HostDefinition, Vec<HostFileError>> {
         let valid: Vec<&ParsedFile> = self.files.values().filter_map(|file| file.as_ref().ok()).collect();
         let mut errors: Vec<HostFileError> = self.files.values().filter_map(|file| file.as_ref().err()).flatten().cloned().collect();
         match merge(&self.name, &valid, &self.rules) {
@@ -100,7 +100,7 @@ impl MergedHost {
 
     /// Continues with the version that was active before a restart, until the files are valid together.
     #[cfg(feature = "io")]
-    pub(crate) fn continue_with(&mut self, host: HostFile) {
+    pub(crate) fn continue_with(&mut self, host: HostDefinition) {
         self.active = ActiveVersion::Host(Box::new(host));
     }
 
@@ -119,7 +119,7 @@ impl MergedHost {
 
     /// Replaces a file outside the folder, or removes it.
     #[cfg(feature = "io")]
-    pub(crate) fn set_file(&mut self, path: &Path, content: Option<&FileContent>) -> FolderChange {
+    pub(crate) fn set_file(&mut self, path: &Path, content: Option<&FileContent>) -> FolderUpdate {
         match content {
             Some(content) => self.add_file(path, content),
             None => drop(self.files.remove(path)),
@@ -133,24 +133,24 @@ impl MergedHost {
         self.merge().err().unwrap_or_default()
     }
 
-    /// The errors that the files would have if one of them had this content, or did not exist. Changes nothing.
+    /// What the files would be if one of them had this content, or did not exist. Changes nothing.
     #[cfg(feature = "io")]
-    pub(crate) fn errors_with(&mut self, path: &Path, content: Option<&FileContent>) -> Vec<HostFileError> {
+    pub(crate) fn merge_with(&mut self, path: &Path, content: Option<&FileContent>) -> Result<HostDefinition, Vec<HostFileError>> {
         let before = self.files.remove(path);
         if let Some(content) = content {
             self.add_file(path, content);
         }
-        let errors = self.errors();
+        let merged = self.merge();
         match before {
             Some(before) => self.files.insert(path.to_owned(), before),
             None => self.files.remove(path),
         };
-        errors
+        merged
     }
 
     /// Where a service is defined in another file than `except`: `file:line`.
     #[cfg(feature = "io")]
-    pub(crate) fn location_of(&self, service: &ServiceSelector, except: &Path) -> Option<String> {
+    pub(crate) fn location_of(&self, service: &ServiceKey, except: &Path) -> Option<String> {
         let others = self.files.iter().filter(|(path, _)| *path != except);
         others.filter_map(|(_, file)| file.as_ref().ok()).find_map(|file| file.location_of(service))
     }

@@ -4,19 +4,24 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use hivemind_process::{Process, ProcessEnd, ProcessOutput, check_protected};
-use hivemind_sections::HealthStatus;
+use hivemind_sections::{HealthStatus, ServiceSelector};
 use tokio::task::spawn_blocking;
 
-use crate::file::HealthCheck;
-
 /// Runs the program once. The error says why the check fails.
-pub(crate) async fn run(command: &[String], check: &HealthCheck) -> Result<(HealthStatus, String), String> {
+pub(crate) async fn run(
+    command: &[String],
+    service: Option<&ServiceSelector>,
+    timeout: Duration,
+) -> Result<(HealthStatus, String), String> {
     let mut process = Process::new(command);
-    process.deadline = check.timeout;
-    process.environment.insert("HIVEMIND_SERVICE".into(), check.service.clone().into());
-    process.environment.insert("HIVEMIND_PORT".into(), check.port.to_string().into());
+    process.deadline = timeout;
+    if let Some(ServiceSelector { name, port: Some(port) }) = service {
+        process.environment.insert("HIVEMIND_SERVICE".into(), name.into());
+        process.environment.insert("HIVEMIND_PORT".into(), port.to_string().into());
+    }
     let program = process.program.display().to_string();
     let words = command.to_vec();
     // Whoever can change the program or a script could use the rights of the daemon.
@@ -33,7 +38,7 @@ pub(crate) async fn run(command: &[String], check: &HealthCheck) -> Result<(Heal
         ProcessEnd::Exited(1) => Ok((HealthStatus::Warning, line)),
         ProcessEnd::Exited(status) => Err(format!("exit status {status}{separator}{line}")),
         ProcessEnd::Signaled(signal) => Err(format!("killed by signal {signal}{separator}{line}")),
-        ProcessEnd::DeadlineExceeded => Err(format!("no result within {} s{separator}{line}", check.timeout.as_secs_f64())),
+        ProcessEnd::DeadlineExceeded => Err(format!("no result within {} s{separator}{line}", timeout.as_secs_f64())),
         ProcessEnd::Stopped => Err("stopped".to_owned()),
         ProcessEnd::OutputLimitExceeded => Err(format!("killed because it printed more than {} bytes", process.limits.output)),
     }
@@ -68,17 +73,11 @@ fn first_line(output: &ProcessOutput) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
-    use crate::file::CheckTarget;
 
     async fn run_shell(script: &str) -> Result<(HealthStatus, String), String> {
         let command = ["/bin/sh", "-c", script].map(str::to_owned).to_vec();
-        let (interval, timeout) = (Duration::from_secs(1), Duration::from_secs(60));
-        let target = CheckTarget::Program { command: command.clone() };
-        let check = HealthCheck { service: "web".to_owned(), port: 80, target, interval, timeout, failures: 1, successes: 1 };
-        run(&command, &check).await
+        run(&command, Some(&"web:80".parse().unwrap()), Duration::from_secs(60)).await
     }
 
     #[test]

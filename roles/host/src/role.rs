@@ -1,6 +1,7 @@
 //! The role `host`, which publishes the content of host files.
 
-use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection};
+use hivemind_sections::catalog::HostServices;
+use hivemind_sections::{DnsSection, HostSection, HttpSection, Section};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::View;
 
@@ -12,7 +13,7 @@ impl Role for HostRole {
     type Desired = ();
 
     fn spec(&self) -> RoleSpec {
-        let kinds = [DnsSection::kind(), HostSection::kind(), HttpSection::kind(), ServiceSection::kind()];
+        let kinds = [DnsSection::kind(), HostSection::kind(), HttpSection::kind(), HostServices::kind()];
         RoleSpec::new("host").publishing(kinds).bootstrapping_from(&["dns_processor"])
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use hivemind_host::file::{FileProblem, MAX_ERRORS, MAX_FILE, parse};
 use hivemind_host::{HostFile, HostFileError, HostFileRules};
 use hivemind_sections::dns_names::DnsNameError;
-use hivemind_sections::limits::{MAX_ADDRESSES, MAX_RECORDS, MAX_SERVICES, MAX_TAGS_PER_HOST, MAX_TAGS_PER_SERVICE};
+use hivemind_sections::limits::{MAX_ADDRESSES, MAX_DNS_TAGS, MAX_INSTANCES, MAX_RECORDS, MAX_TAGS_PER_SERVICE};
 
 fn rules() -> HostFileRules {
     let rules = HostFileRules::new("hive.").and_then(|rules| rules.with_zone("example.org."));
@@ -164,12 +164,12 @@ fn a_port_is_from_1_to_65535() {
 }
 
 #[test]
-fn service_names_and_tags_are_labels_of_at_most_62_characters() {
+fn a_service_name_has_at_most_62_characters_and_a_tag_one_line() {
     let long = "a".repeat(63);
     assert_errors!(
-        format!("[[service]]\nname = \"{long}\"\nport = 80\ntags = [\"v 2\", \"b\", \"B\"]"),
+        format!("[[service]]\nname = \"{long}\"\nport = 80\ntags = [\"v\\n2\", \"b\", \"b\"]"),
         (2, "service[0].name", FileProblem::InvalidName(DnsNameError::LabelTooLong { length: 63, max: 62, .. })),
-        (4, "service[0].tags[0]", FileProblem::InvalidName(DnsNameError::InvalidLabelCharacter { found: ' ', .. })),
+        (4, "service[0].tags[0]", FileProblem::UnknownValue { .. }),
         (4, "service[0].tags[2]", FileProblem::DuplicateTag { .. }),
     );
     let text = "[[service]]\nname = \"web\"\nport = 80\n[[service]]\nname = \"WEB\"\nport = 80";
@@ -315,13 +315,13 @@ fn the_number_of_entries_is_limited() {
     let addresses: Vec<String> = (0..=MAX_ADDRESSES).map(|n| format!("\"10.0.0.{n}\"")).collect();
     let text = format!("addresses = [{}]", addresses.join(","));
     assert_errors!(text, (1, "addresses", FileProblem::TooManyEntries { max: MAX_ADDRESSES, .. }));
-    let services = format!("service = [{}]", "{},".repeat(MAX_SERVICES + 1));
-    assert_errors!(services, (1, "service", FileProblem::TooManyEntries { max: MAX_SERVICES, .. }));
+    let services = format!("service = [{}]", "{},".repeat(MAX_INSTANCES + 1));
+    assert_errors!(services, (1, "service", FileProblem::TooManyEntries { max: MAX_INSTANCES, .. }));
     let tags: Vec<String> = (0..MAX_TAGS_PER_SERVICE).map(|number| format!("\"t{number}\"")).collect();
     let service = |port: usize| format!("{{name=\"web\",port={port},tags=[{}]}}", tags.join(","));
-    let services: Vec<String> = (1..=MAX_TAGS_PER_HOST / MAX_TAGS_PER_SERVICE + 1).map(service).collect();
+    let services: Vec<String> = (1..=MAX_DNS_TAGS / MAX_TAGS_PER_SERVICE + 1).map(service).collect();
     let text = format!("service = [{}]", services.join(",\n"));
-    assert_errors!(text, (33, "service[32]", FileProblem::TooManyInHost { what: "tags", max: MAX_TAGS_PER_HOST }));
+    assert_errors!(text, (257, "service[256]", FileProblem::TooManyInHost { what: "tags", max: MAX_DNS_TAGS }));
     let records = format!("dns = [{}]", "{},".repeat(MAX_RECORDS + 1));
     assert_errors!(records, (1, "dns", FileProblem::TooManyEntries { max: MAX_RECORDS, .. }));
 }
@@ -339,4 +339,17 @@ fn errors_beyond_the_limit_are_only_counted() {
     let errors = errors(text);
     assert_eq!(errors.len(), MAX_ERRORS);
     assert_eq!((errors[MAX_ERRORS - 1].line, &errors[MAX_ERRORS - 1].problem), (20, &FileProblem::MoreErrors { count: 6 }));
+}
+
+#[test]
+fn an_id_an_address_metadata_and_a_list_of_checks_are_checked() {
+    let service = |keys: &str| format!("[[service]]\nname = \"web\"\nport = 80\n{keys}\n");
+    for address in ["10.0.0.256", "db1:5432", "a b", ""] {
+        assert_errors!(service(&format!("address = \"{address}\"")), (4, "service[0].address", FileProblem::UnknownValue { .. }));
+    }
+    assert_errors!(service("address = \"0.0.0.0\""), (4, "service[0].address", FileProblem::InvalidAddress { .. }));
+    assert_errors!(service("meta = { version = 2 }"), (4, "service[0].meta.version", FileProblem::WrongType { .. }));
+    assert_errors!(service("id = \"a\"").repeat(2), (5, "service[1]", FileProblem::UnknownValue { .. }));
+    assert_errors!(service("checks = [\"30s\", \"127.0.0.1:80\"]"), (4, "service[0].checks[1]", FileProblem::InvalidCheck { .. }));
+    assert_errors!(service("checks = [30]\ncheck_body = \"ok\""), (5, "service[0].check_body", FileProblem::WrongKindOfCheck { .. }));
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use hivemind_host::file::{FileProblem, MAX_ERRORS};
 use hivemind_host::file_content::FileContent;
 use hivemind_host::{FolderChange, HostFile, HostFileError, HostFileRules, MergedHost};
-use hivemind_sections::limits::{MAX_ADDRESSES, MAX_RECORDS, MAX_SERVICES, MAX_TAGS_PER_HOST, MAX_TAGS_PER_SERVICE};
+use hivemind_sections::limits::{MAX_ADDRESSES, MAX_DNS_TAGS, MAX_INSTANCES, MAX_RECORDS, MAX_TAGS_PER_SERVICE};
 use proptest::prelude::*;
 
 fn new_host() -> MergedHost {
@@ -173,8 +173,8 @@ fn the_limits_of_a_host_apply_to_all_its_files_together() {
     };
     for (first, second, line, key, what, max) in [
         (addresses(0, MAX_ADDRESSES - 1), format!("\n{}", addresses(1, 3)), 2, "addresses[1]", "addresses", MAX_ADDRESSES),
-        (services("a", MAX_SERVICES), services("b", 1), 1, "service[0]", "services", MAX_SERVICES),
-        (tagged("a", MAX_TAGS_PER_HOST / MAX_TAGS_PER_SERVICE), tagged("b", 1), 1, "service[0]", "tags", MAX_TAGS_PER_HOST),
+        (services("a", MAX_INSTANCES), services("b", 1), 1, "service[0]", "services", MAX_INSTANCES),
+        (tagged("a", MAX_DNS_TAGS / MAX_TAGS_PER_SERVICE), tagged("b", 1), 1, "service[0]", "tags", MAX_DNS_TAGS),
         (records("a", MAX_RECORDS), records("b", 1), 1, "dns[0]", "records", MAX_RECORDS),
     ] {
         let errors = merge_errors(&[("a.toml", &first), ("b.toml", &second)]);

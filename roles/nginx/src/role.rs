@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use hivemind_sections::{
-    HostSection, HttpSection, Readiness, Section as _, ServiceHost, ServiceInstance, ServiceInstances, ServiceSection,
-};
+use hivemind_sections::catalog::{CatalogHost, HostServices};
+use hivemind_sections::{HostSection, HttpSection, Readiness, Section as _, ServiceInstance, ServiceInstances};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
@@ -136,12 +135,11 @@ impl ProxyState {
 
 /// Why the services of a host that is up cannot get requests, if so.
 fn unusable_services(view: &View, node: NodeId) -> Option<String> {
-    let host = ServiceHost::of(view, node).filter(|host| host.readiness == Some(Readiness::Ready))?;
-    let section = view.configs.get(&node).and_then(|signed| signed.config.section(&ServiceSection::kind()));
-    if let Some(error) = section.and_then(|section| ServiceSection::decode(&section.body).err()) {
+    let host = CatalogHost::of(view, node).filter(|host| host.readiness == Some(Readiness::Ready))?;
+    if let Some(error) = &host.error {
         return Some(format!("the services that {} publishes get no requests, because they are not valid: {error}", host.name));
     }
-    (host.addresses.is_empty() && !host.services.is_empty())
+    host.lacks_address()
         .then(|| format!("the services of {} get no requests, because it has no address; add `addresses` to its host file", host.name))
 }
 
@@ -161,7 +159,7 @@ impl Role for Nginx {
     type Desired = ProxyState;
 
     fn spec(&self) -> RoleSpec {
-        RoleSpec::new("nginx").subscribing([HostSection::kind(), HttpSection::kind(), ServiceSection::kind()]).requiring(&["host"])
+        RoleSpec::new("nginx").subscribing([HostSection::kind(), HttpSection::kind(), HostServices::kind()]).requiring(&["host"])
     }
 
     fn desired(&self, view: &View) -> ProxyState {
@@ -180,7 +178,7 @@ impl Role for Nginx {
             let removed: Vec<NodeId> = last.hosts.keys().filter(|node| !view.configs.contains_key(*node)).copied().collect();
             view.configs.keys().copied().chain(removed).for_each(|node| state.update_host(view, node));
             state.unusable_hosts.clear();
-            ServiceHost::ids(view).for_each(|node| state.check_services(view, node));
+            CatalogHost::ids(view).for_each(|node| state.check_services(view, node));
         } else {
             for node in changed.nodes() {
                 state.update_host(view, node);

@@ -64,6 +64,13 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
         assert!(refused.status == 1 && refused.stderr.contains("needs the feature credentials-2"), "{refused:?}");
     }
 
+    let service = ["service", "create", "web", "--port", "80", "--tag", "v2", "--check-ttl", "1h"];
+    web.hivemind(&service).success();
+    for option in [["--meta", "a=b"], ["--tag", "v1.2"], ["--address", "192.0.2.1"], ["--check", "tcp://127.0.0.1:1"]] {
+        let refused = web.hivemind(&[&service[..], &option].concat());
+        assert!(refused.status == 1 && refused.stderr.contains("the feature services-2"), "{refused:?}");
+    }
+
     voter.hivemind(&["features", "enable", RECORDS_2]).success();
     hivemind_test_support::wait::until(|| "the region is upgraded".to_owned(), || (voter.hivemind(&versions).status == 0).then_some(()));
     web.poll(&list, |listed| records(listed).feature.enabled);

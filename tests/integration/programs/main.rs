@@ -50,6 +50,7 @@ mod salvage;
 mod saved_files;
 mod sd_notify;
 mod seeds;
+mod service_sources;
 mod services;
 mod sessions;
 mod settings;

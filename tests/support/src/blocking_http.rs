@@ -9,9 +9,15 @@ use crate::wait::{self, TIMEOUT};
 
 /// The response with its headers, or `None` if the server is not running.
 pub fn get(at: SocketAddr, path: &str) -> Option<String> {
+    send(at, &format!("GET {path}"), "", "")
+}
+
+/// Like [`get`], for any `METHOD PATH`. Each of the `headers` ends with a line break.
+pub fn send(at: SocketAddr, request: &str, headers: &str, body: &str) -> Option<String> {
     let mut stream = TcpStream::connect(at).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).expect("the timeout is not zero");
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n\r\n").ok()?;
+    let length = body.len();
+    write!(stream, "{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n{body}").ok()?;
     let mut response = String::new();
     stream.read_to_string(&mut response).ok()?;
     Some(response)

@@ -54,16 +54,20 @@ pub const CREDENTIALS_2: &str = "credentials-2";
 /// Sessions, bound entries and the votes in regions outlast a short failure, but ties end with a reboot. An operator can set the times.
 pub const TIMING: &str = "timing";
 
+/// Registered services can have all options, with or without an id, and a host can have 1,024 of them.
+pub const SERVICES_2: &str = "services-2";
+
 /// A cluster can admit 131,072 hosts instead of 65,536.
 pub const MANY_HOSTS: &str = "many-hosts";
 
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 7] = [
+pub const KNOWN: [(&str, &str); 8] = [
     (CREDENTIALS_2, "credentials with a lifetime, their rotation, and credentials for monitoring"),
     (MANY_HOSTS, "more than 65,536 hosts"),
     (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
     (RECORDS_3, "voters repair damaged records, and fetch only what they have missed; limits work in small steps; keys can be purged"),
     (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
+    (SERVICES_2, "all options for all registered services, and 1,024 services on a host"),
     (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),
     (TIMING, "sessions, bound entries and votes in regions outlast a short failure; a reboot ends sessions; the times can be set"),
 ];

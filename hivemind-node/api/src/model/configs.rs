@@ -159,10 +159,16 @@ pub struct ServiceInstance {
 impl ServiceInstance {
     /// Why DNS servers and proxies leave the instance out. `None` if they do not.
     pub fn left_out(&self) -> Option<String> {
+        match self.served {
+            true => None,
+            false if self.addresses.is_empty() => Some("the host publishes no address".to_owned()),
+            false => Some(self.state_reason()),
+        }
+    }
+
+    fn state_reason(&self) -> String {
         let why = if self.output.is_empty() { String::new() } else { format!(" ({})", self.output) };
-        Some(match self.status {
-            _ if self.served => return None,
-            _ if self.addresses.is_empty() => "the host publishes no address".to_owned(),
+        match self.status {
             ServiceStatus::Maintenance => format!("the host is drained{why}; to end that, run `hivemind resume {}`", self.host),
             ServiceStatus::Draining => {
                 format!("the service is drained{why}; to end that, run `hivemind service resume {}` on the host", self.name)
@@ -172,7 +178,7 @@ impl ServiceInstance {
             ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
                 "its node restarts, and another instance is up".to_owned()
             }
-        })
+        }
     }
 
     /// Why clients get the instance although it may not work.
@@ -196,15 +202,67 @@ pub struct InstanceDetail {
     /// Why clients do not get the instance, or get it although it may not work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Only for an instance with an id.
+    /// Its id, metadata and checks. A node with version 0.1.1 has them only for an instance that was registered with an id.
     #[serde(flatten)]
     pub identity: Option<InstanceIdentity>,
 }
 
-/// What only an instance with an id has.
+/// An instance in the list of services.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct ListedInstance {
+    /// The name, the address, the state and the checks.
+    #[serde(flatten)]
+    pub detail: std::sync::Arc<InstanceDetail>,
+    /// The name of the service as it was written. Missing if that is `name`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written_name: Option<String>,
+    /// Its address, if that is the name of another machine. Only DNS can send clients there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_name: Option<String>,
+    /// Whether DNS answers with `host_name` now. Missing if it does not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_in_dns: bool,
+}
+
+impl From<InstanceDetail> for ListedInstance {
+    fn from(detail: InstanceDetail) -> Self {
+        ListedInstance { detail: detail.into(), written_name: None, host_name: None, only_in_dns: false }
+    }
+}
+
+impl ListedInstance {
+    /// The name of the service as it was written.
+    pub fn written_name(&self) -> &str {
+        self.written_name.as_ref().unwrap_or(&self.detail.instance.name)
+    }
+
+    /// All tags, as they were written.
+    pub fn all_tags(&self) -> &[String] {
+        self.detail.identity.as_ref().map_or(&self.detail.instance.tags, |identity| &identity.all_tags)
+    }
+
+    /// Its host name, or its IP addresses with commas between them.
+    pub fn shown_addresses(&self) -> String {
+        let addresses = self.detail.instance.addresses.iter().map(ToString::to_string);
+        addresses.chain(self.host_name.clone()).collect::<Vec<_>>().join(",")
+    }
+
+    /// Why proxies do not get the instance, or get it although it may not work.
+    pub fn reason(&self) -> Option<String> {
+        let instance = &self.detail.instance;
+        match &self.host_name {
+            Some(name) if self.only_in_dns => Some(format!("its address is the name {name}, which only DNS gives to clients")),
+            Some(_) => Some(instance.state_reason()),
+            None => instance.left_out().or_else(|| instance.doubt().map(str::to_owned)),
+        }
+    }
+}
+
+/// The id, the metadata and the checks of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct InstanceIdentity {
-    /// It is unique on its host.
+    /// It is unique on its host. `NAME:PORT` if its source gave it none.
     pub id: String,
     /// All its tags. `tags` has only the DNS labels among them.
     pub all_tags: Vec<String>,

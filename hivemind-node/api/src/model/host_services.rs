@@ -3,23 +3,25 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::integer::{integer, integer_in, optional_integer};
+use super::service_schema::{
+    UNUSABLE_ADDRESS, address_pattern, in_any_case, kinds_of_checks, kinds_of_lists, listed_check_pattern, program,
+};
 
 /// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceBody {
-    /// The name: one DNS label.
-    #[schemars(regex(pattern = "^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?$"))]
+    /// The name: letters and digits, with `-`, `_` or `.` between them.
+    #[schemars(regex(pattern = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,60}[A-Za-z0-9])?$"))]
     pub name: String,
     /// The TCP port.
     #[schemars(range(min = 1, max = 65_535))]
     #[serde(deserialize_with = "integer")]
     pub port: u16,
-    /// DNS labels. The instance is also found as `TAG.NAME.service.hive`.
-    #[schemars(length(max = 32), inner(regex(pattern = "^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?$")), extend("uniqueItems" = true))]
+    /// Texts of one line. If DNS can have a tag, the instance is also found as `TAG.NAME.service.hive`.
+    #[schemars(length(max = 32), inner(regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")), extend("uniqueItems" = true))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<String>,
     /// The share of requests relative to the other instances, 1 to 256.
@@ -83,73 +85,44 @@ pub struct ServiceRegistration {
     ))]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub check_headers: BTreeMap<String, String>,
+    /// Several checks, instead of `check` or `check_ttl`. Each is a URL, or the longest time between two reports in seconds: `30s`.
+    #[schemars(inner(regex(pattern = listed_check_pattern())))]
+    #[serde(default, deserialize_with = "listed_checks", skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<String>,
+    /// An IP address or a host name. Default: the addresses of the host.
+    #[schemars(length(max = 253), regex(pattern = address_pattern()), extend("not" = { "type": "string", "pattern": UNUSABLE_ADDRESS }))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// Any names and values.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub meta: BTreeMap<String, String>,
 }
 
-/// A pattern for one of these words. JSON Schema has no flag that ignores the case.
-fn in_any_case(words: &str) -> String {
-    let letters = words.chars().map(|char| if char == '|' { char.into() } else { format!("[{char}{}]", char.to_ascii_lowercase()) });
-    format!("^({})$", letters.collect::<String>())
+/// The parser of host files knows more ways to write a time than this API promises.
+fn listed_checks<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    let checks = Vec::<String>::deserialize(deserializer)?;
+    let is_time =
+        |text: &str| text.strip_suffix('s').is_some_and(|digits| !digits.starts_with(['0', '+']) && digits.parse::<u32>().is_ok());
+    if checks.iter().any(|text| !text.contains("://") && !is_time(text)) {
+        return Err(serde::de::Error::custom("a check is a URL, or a time such as `30s`"));
+    }
+    Ok(checks)
 }
 
-const HOST: &str = r"([A-Za-z0-9._-]+|\[([0-9A-Fa-f]{1,4}(:[0-9A-Fa-f]{1,4}){7}|IPV6)\])";
-const PORT: &str = ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
-
-fn host_pattern() -> String {
-    // `::` stands for at least one of the eight groups.
-    let groups =
-        |most: usize| if most == 0 { String::new() } else { format!("([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{0,{}}})?", most - 1) };
-
-    HOST.replace("IPV6", &(0..8).map(|before| format!("{}::{}", groups(before), groups(7 - before))).collect::<Vec<_>>().join("|"))
-}
-
-/// A schema for each kind of check, which excludes the fields of other kinds.
-fn kinds_of_checks() -> Value {
-    const TIMING: &[&str] = &["check_interval", "check_timeout", "check_failures", "check_successes"];
-    const HTTP: &[&str] = &["check_body", "check_method", "check_headers", "check_verify"];
-    let host = host_pattern();
-    let url = |scheme: &str| json!({ "type": "string", "pattern": format!("^{scheme}://{host}({PORT})?([/?][!-~]*)?$") });
-    let argument = |start: &str| json!({ "type": "string", "maxLength": 1_024, "pattern": format!(r"^{start}[^\u0000]*$") });
-    let program = json!({ "type": "array", "minItems": 1, "maxItems": 32, "prefixItems": [argument("/")], "items": argument("") });
-    let kind = |check: Option<Value>, excluded: &[&str]| {
-        let mut schema = match check {
-            Some(check) => json!({ "required": ["check"], "properties": { "check": check, "check_ttl": { "type": "null" } } }),
-            None => json!({ "properties": { "check": { "type": "null" } } }),
-        };
-        for field in excluded {
-            schema["properties"][field] = if *field == "check_headers" { json!({ "maxProperties": 0 }) } else { json!({ "type": "null" }) };
-        }
-        schema
-    };
-    // The answer to HEAD has no body.
-    let with_body = |mut schema: Value| {
-        schema["properties"]["check_method"] = json!({ "pattern": in_any_case("GET|POST|PUT|PATCH|DELETE|OPTIONS") });
-        schema
-    };
-    json!([
-        kind(None, &[TIMING, HTTP].concat()),
-        kind(Some(program), HTTP),
-        kind(Some(json!({ "type": "string", "pattern": format!("^tcp://{host}{PORT}$") })), HTTP),
-        kind(Some(url("http")), &["check_body", "check_verify"]),
-        kind(Some(url("https")), &["check_body"]),
-        with_body(kind(Some(url("http")), &["check_verify"])),
-        with_body(kind(Some(url("https")), &[])),
-    ])
-}
-
-/// An instance with an id to register. Clients never get it while one of its checks fails.
+/// An instance with an id to register.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InstanceBody {
-    /// The name of the service. In DNS, it has a hyphen for each character that a label cannot have.
+    /// The name of the service. In lists and proxies, it has a hyphen for each character that is not a letter or digit.
     #[schemars(length(min = 1))]
     pub name: String,
     /// The TCP port.
     #[serde(default, deserialize_with = "integer")]
     pub port: u16,
-    /// An IP address. Default: the addresses of the host.
+    /// An IP address or a host name. Default: the addresses of the host.
     #[serde(default)]
     pub address: String,
-    /// Any texts. Those that are DNS labels are in DNS too.
+    /// Any texts. Those that DNS can have are in DNS too.
     #[serde(default)]
     pub tags: Vec<String>,
     /// Any names and values.
@@ -160,13 +133,63 @@ pub struct InstanceBody {
     #[serde(default, deserialize_with = "integer_in::<1, 256, _, _>")]
     pub weight: Option<u16>,
     /// Each is a URL, or the longest time between two reports in seconds: `30s`.
-    #[schemars(inner(regex(pattern = format!("^([1-9][0-9]{{0,4}}s|tcp://{0}{PORT}|https?://{0}({PORT})?([/?][!-~]*)?)$", host_pattern()))))]
-    #[serde(default)]
+    #[schemars(inner(regex(pattern = listed_check_pattern())))]
+    #[serde(default, deserialize_with = "listed_checks")]
     pub checks: Vec<String>,
     /// The time between two requests to each URL, in seconds. Default: 5.
     #[schemars(range(min = 1, max = 3_600))]
     #[serde(default, deserialize_with = "integer_in::<1, 3_600, _, _>")]
     pub check_interval: Option<u32>,
+}
+
+/// An instance with an id to register. An option applies to each of its checks that can have it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "InstanceBody", extend("anyOf" = kinds_of_lists()))]
+#[non_exhaustive]
+pub struct InstanceRegistration {
+    /// The name, the address and the checks.
+    #[serde(flatten)]
+    pub instance: InstanceBody,
+    /// A further check: a program with its arguments. Only root, the daemon's user, and clients that `roles.host.allow_exec` permits may add it.
+    #[schemars(extend("anyOf" = [program(), { "type": "null" }]))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<Vec<String>>,
+    /// What clients get if the checks of all instances fail: `all` or `empty`. Default: `empty`.
+    #[schemars(regex(pattern = "^(all|empty)$"))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when_all_fail: Option<String>,
+    /// The longest time for an answer in seconds.
+    #[schemars(range(min = 1, max = 60))]
+    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    pub check_timeout: Option<u32>,
+    /// The number of failures in a row after which the service is failing.
+    #[schemars(range(min = 1, max = 100))]
+    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    pub check_failures: Option<u32>,
+    /// The number of successes in a row after which the service is no longer failing.
+    #[schemars(range(min = 1, max = 100))]
+    #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
+    pub check_successes: Option<u32>,
+    /// A text that the answer must contain. At most 1,024 bytes.
+    #[schemars(length(max = 1_024))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_body: Option<String>,
+    /// Whether to verify the certificate of an `https://` server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_verify: Option<bool>,
+    /// The method of an HTTP check. Default: GET.
+    #[schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS")))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_method: Option<String>,
+    /// The request headers of an HTTP check. `Host` is also the name in the TLS handshake.
+    #[schemars(extend(
+        "maxProperties" = 32,
+        "propertyNames" = { "pattern": "^[A-Za-z0-9_-]+$" },
+        "additionalProperties" = { "type": "string", "pattern": r"^[^\u0000-\u001f\u007f-\u009f]*$" },
+    ))]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub check_headers: BTreeMap<String, String>,
 }
 
 /// What a health check does.
@@ -219,4 +242,24 @@ pub struct HostServicesResult {
     pub services: Vec<String>,
     /// Whether the request was only checked.
     pub dry_run: bool,
+}
+
+/// The result of a change of services.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "HostServicesResult")]
+#[non_exhaustive]
+pub struct ServiceChangeResult {
+    /// The services that it concerned.
+    #[serde(flatten)]
+    pub result: HostServicesResult,
+    /// Why it may have missed an instance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+}
+
+impl ServiceChangeResult {
+    /// The result with these fields.
+    pub fn new(result: HostServicesResult, warning: Option<String>) -> Self {
+        ServiceChangeResult { result, warning }
+    }
 }

@@ -29,6 +29,7 @@ mod regions;
 mod registry;
 mod runs;
 mod salvage;
+mod service_schema;
 mod sessions;
 mod status;
 mod timeline;
@@ -44,8 +45,8 @@ pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFI
 pub use backup::{BackupBody, BackupOptions};
 pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 pub use configs::{
-    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, Registration, SectionContent, SectionSummary,
-    ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,
+    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, ListedInstance, Registration, SectionContent,
+    SectionSummary, ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,
 };
 pub use credentials::{
     CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody, RotationBody, WithDetail,
@@ -58,7 +59,8 @@ pub use fault_tolerance::{
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{
-    DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration,
+    DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus, ServiceBody, ServiceChangeResult,
+    ServiceCheck, ServiceRegistration,
 };
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
 pub use members::{

@@ -214,6 +214,11 @@ impl Entry {
         endpoints.into_iter().filter_map(|(name, endpoint)| Some((name, endpoint.as_str()?.to_owned()))).collect()
     }
 
+    /// The value of a field, if it has this type. Clients can give their entries any fields.
+    pub fn field<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
+        serde_json::from_str(self.fields.get_json(name)?).ok()
+    }
+
     /// Whether the host is deleted when [its member](Entry::member) leaves the cluster.
     pub fn is_bound(&self) -> bool {
         self.fields.get(BOUND) == Some(Value::Bool(true))

@@ -1,7 +1,7 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHosts, Configs, FailedHost, FailedHosts, InstanceDetail, KeyPage, Members, ServicePage, Services, SessionList,
+    AdmittedHosts, Configs, FailedHost, FailedHosts, KeyPage, ListedInstance, Members, ServicePage, Services, SessionList,
 };
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
@@ -17,7 +17,7 @@ pub(crate) trait Paged: DeserializeOwned + Send {
     fn append(&mut self, next: Self);
 }
 
-pub(crate) type ServiceDetails = ServicePage<InstanceDetail>;
+pub(crate) type ServiceDetails = ServicePage<ListedInstance>;
 
 macro_rules! paged {
     ($($list:ident.$items:ident $(& $complete:ident)?),+) => {

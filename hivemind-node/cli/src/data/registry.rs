@@ -142,6 +142,15 @@ pub struct SrvArgs {
     /// Remove the host when this machine leaves the cluster, or fails
     #[arg(long)]
     bind: bool,
+    /// Tag; repeatable. The tags replace the former ones
+    #[arg(long = "tag", value_name = "TAG")]
+    tags: Vec<String>,
+    /// Metadata; repeatable. It replaces the former metadata
+    #[arg(long, value_name = "NAME=VALUE", value_parser = crate::value_parsers::parse_meta)]
+    meta: Vec<(String, String)>,
+    /// Share of requests relative to the other instances, 1 to 256
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
+    weight: Option<u16>,
 }
 
 pub(crate) async fn app(client: &ApiClient, subcommand: &AppSubcommand, printer: &Printer) -> Result<(), CliError> {
@@ -347,10 +356,19 @@ async fn edit_host(client: &ApiClient, service: &EntryName, host: &EntryName, pr
 }
 
 async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
-    let SrvArgs { service, host, endpoints, ttl, bind } = args;
+    let SrvArgs { service, host, endpoints, ttl, bind, tags, meta, weight } = args;
     let mut edited = Edited::read(client, host_path(service, host)).await?;
     edited.fields.insert("endpoints", endpoints.iter().map(|(name, url)| (name.clone(), url.as_str().into())).collect::<Map<_, _>>());
     edited.ttl = *ttl;
+    if !tags.is_empty() {
+        edited.fields.insert("tags", tags.clone());
+    }
+    if !meta.is_empty() {
+        edited.fields.insert("meta", serde_json::Value::from_iter(meta.iter().cloned()));
+    }
+    if let Some(weight) = weight {
+        edited.fields.insert("weight", *weight);
+    }
     if *bind {
         edited.fields.insert(BOUND, true);
     }

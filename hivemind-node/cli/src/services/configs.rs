@@ -1,10 +1,10 @@
 //! `hivemind configs` and `hivemind services`: what hosts publish.
 
 use clap::Args;
-use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, InstanceDetail, Registration, SectionContent};
+use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, ListedInstance, Registration, SectionContent};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
-use hivemind_sections::Instance;
+use hivemind_sections::catalog::names;
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
@@ -60,8 +60,8 @@ struct ServiceList {
 
 pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
     let mut services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
-    if let Some(name) = &args.name.clone().map(|name| Instance { name, ..Instance::default() }.label()) {
-        services.services.retain(|detail| detail.instance.name == *name);
+    if let Some(name) = &args.name.as_deref().map(names::label) {
+        services.services.retain(|listed| listed.detail.instance.name == *name);
         services.former.retain_mut(|host| {
             host.services.retain(|service| service == name);
             !host.services.is_empty()
@@ -76,24 +76,28 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
     };
     let list = ServiceList { services, failed };
     printer.data(&list, |ServiceList { services, failed }| {
-        let has_registered = services.services.iter().any(|detail| detail.instance.registered.is_some() || detail.identity.is_some());
-        let row = |InstanceDetail { instance: service, identity, .. }: &InstanceDetail| {
-            let addresses: Vec<String> = service.addresses.iter().map(ToString::to_string).collect();
+        let has_registered = services.services.iter().any(|listed| origin(listed).is_some());
+        let row = |listed: &ListedInstance| {
+            let service = &listed.detail.instance;
             let port = service.port.to_string();
             let separator = if service.output.is_empty() { "" } else { ": " };
             let status = format!("{}{separator}{}", service.status.name(), service.output);
-            let registration = |registered: &Registration| format!("{} by {}", registered.entry, registered.author);
-            let id = identity.as_ref().map(|identity| format!("id {}", identity.id));
-            let registered = has_registered.then(|| service.registered.as_ref().map(registration).or(id).unwrap_or_default());
+            let registered = has_registered.then(|| origin(listed).unwrap_or_default());
+            let served = match service.served {
+                true => "yes",
+                false if listed.only_in_dns => "in DNS",
+                false => "no",
+            };
+            let tags: Vec<String> = listed.all_tags().iter().filter_map(|tag| names::dns_part(tag)).collect();
             let columns = [
                 service.name.clone(),
                 service.host.clone(),
                 printer.state(service.state),
-                addresses.join(","),
+                listed.shown_addresses(),
                 port,
-                service.tags.join(","),
+                tags.join(","),
                 status,
-                if service.served { "yes" } else { "no" }.to_owned(),
+                served.to_owned(),
             ];
             columns.into_iter().chain(registered).collect()
         };
@@ -111,6 +115,16 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
     })?;
     note_if_incomplete(printer, list.services.complete, "services");
     Ok(())
+}
+
+/// The entry of an instance in the registry, or its id if that says more than its name and port.
+fn origin(listed: &ListedInstance) -> Option<String> {
+    let instance = &listed.detail.instance;
+    if let Some(Registration { entry, author }) = &instance.registered {
+        return Some(format!("{entry} by {author}"));
+    }
+    let id = &listed.detail.identity.as_ref()?.id;
+    (*id != format!("{}:{}", instance.name, instance.port)).then(|| format!("id {id}"))
 }
 
 fn note_if_incomplete(printer: &Printer, is_complete: bool, items: &str) {

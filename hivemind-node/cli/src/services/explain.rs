@@ -3,17 +3,16 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
-use hivemind_api::model::{
-    ConfigDetail, Configs, FormerHost, Member, MemberProblem, MemberState, Problems, Registration, ServiceInstance, Services,
-};
+use hivemind_api::model::{ConfigDetail, Configs, FormerHost, ListedInstance, Member, MemberProblem, MemberState, Problems, Registration};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
+use hivemind_sections::catalog::names::{self, ServiceNames};
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, dns_names};
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_members};
+use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_members};
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -52,12 +51,17 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
     // Only DNS servers have this zone in their settings.
     let zones = zones_in_settings(server).filter(|_| !is_in_zone(&name, "consul"));
     let is_refused = reversed.is_none() && zones.as_ref().is_some_and(|zones| !zones.iter().any(|zone| is_in_zone(&name, zone)));
-    let services: Services = fetch_all(client, "/api/v1/services").await?;
+    let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
     let mut published: Vec<Published> =
         services.services.iter().filter(|instance| !is_refused && is_name_of(instance, &name)).map(of_instance).collect();
-    let served: BTreeSet<&str> =
-        services.services.iter().filter(|instance| instance.served).map(|instance| instance.name.as_str()).collect();
-    let is_former = |former: &&FormerHost| !is_refused && former.services.iter().any(|service| is_service_name(&name, service, |_| true));
+    let served: BTreeSet<&str> = services
+        .services
+        .iter()
+        .map(|listed| &listed.detail.instance)
+        .filter(|instance| instance.served)
+        .map(|instance| instance.name.as_str())
+        .collect();
+    let is_former = |former: &&FormerHost| !is_refused && former.services.iter().any(|service| may_be_name_of(service, &name));
     let former: Vec<FormerHost> = services.former.iter().filter(is_former).cloned().collect();
     let configs: Configs = fetch_all(client, "/api/v1/configs").await?;
     let host = host_of(&name).filter(|_| !is_refused);
@@ -173,32 +177,26 @@ fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published> {
 const EMPTY_SECTION: u64 = 14;
 
 /// Whether a DNS name belongs to a service: `web.service.hive.`, `v2.web.service.hive.`, `_web._tcp.service.hive.` or `_web._v2.service.hive.`
-fn is_name_of(instance: &ServiceInstance, name: &str) -> bool {
-    is_service_name(name, &instance.name, |tag| instance.tags.iter().any(|one| one == tag))
+fn is_name_of(instance: &ListedInstance, name: &str) -> bool {
+    let names = ServiceNames::new(instance.written_name(), instance.all_tags());
+    names.iter().any(|own| name.starts_with(&format!("{own}.service.")))
 }
 
-fn is_service_name(name: &str, of: &str, has_tag: impl Fn(&str) -> bool) -> bool {
-    let labels: Vec<&str> = name.split('.').take_while(|label| *label != "service").collect();
-    if labels.len() == name.split('.').count() {
-        return false;
-    }
-    match labels[..] {
-        [service] => service == of,
-        [service, tag] if service.starts_with('_') => {
-            service[1..] == *of && tag.strip_prefix('_').is_some_and(|tag| tag == "tcp" || has_tag(tag))
-        }
-        [tag, service] => service == of && has_tag(tag),
-        _ => false,
-    }
+/// Like [`is_name_of`], for a service whose tags are not known.
+fn may_be_name_of(service: &str, name: &str) -> bool {
+    let Some((relative, _)) = name.split_once(".service.") else { return false };
+    let named = if relative.starts_with('_') { relative.split('.').next() } else { relative.rsplit('.').next() };
+    named.is_some_and(|named| names::is_same_service(named, service))
 }
 
-fn of_instance(instance: &ServiceInstance) -> Published {
-    let addresses: Vec<String> = instance.addresses.iter().map(ToString::to_string).collect();
-    let mut data = format!("{} port {}", addresses.join(","), instance.port);
+fn of_instance(listed: &ListedInstance) -> Published {
+    let instance = &listed.detail.instance;
+    let left_out = listed.reason().filter(|_| !instance.served && !listed.only_in_dns);
+    let mut data = format!("{} port {}", listed.shown_addresses(), instance.port);
     if let Some(Registration { entry, author }) = &instance.registered {
         data += &format!(", registered as {entry} by {author}");
     }
-    Published { host: instance.host.clone(), source: "service", data, left_out: instance.left_out(), doubt: instance.doubt() }
+    Published { host: instance.host.clone(), source: "service", data, left_out, doubt: instance.doubt() }
 }
 
 /// The host that a name like `web1.node.hive.` belongs to.
@@ -275,7 +273,7 @@ fn section<S: Section>(config: &ConfigDetail) -> Option<S> {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_api::model::ServiceStatus;
+    use hivemind_api::model::{InstanceDetail, ServiceInstance, ServiceStatus};
 
     use super::*;
 
@@ -296,6 +294,7 @@ mod tests {
             served: false,
             registered: None,
         };
+        let instance = InstanceDetail { instance, reason: None, identity: None }.into();
         for name in ["web.service.hive.", "v2.web.service.hive.", "_web._tcp.service.hive.", "_web._v2.service.hive."] {
             assert!(is_name_of(&instance, name), "{name}");
         }

@@ -1,23 +1,21 @@
 //! `hivemind service`: changes the services of the node's own host.
 
 use std::fmt;
-use std::net::IpAddr;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{
-    DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration,
-};
+use hivemind_api::model::{DrainBody, ReportBody, ReportedStatus, ServiceChangeResult};
 use hivemind_client::percent_encoded;
 use hivemind_core::wire::access::Label;
 use hivemind_sections::ServiceSelector;
-use serde_json::json;
+use hivemind_sections::catalog::ServiceEntry;
+use serde_json::{Value, json};
 
 use super::configs::{ServicesArgs, list_services};
 use crate::cluster::members::wait_for_clients;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
-use crate::value_parsers::parse_seconds;
+use crate::value_parsers::{parse_meta, parse_seconds};
 
 const PATH: &str = "/api/v1/host/services";
 const INSTANCES: &str = "/api/v1/host/instances";
@@ -122,15 +120,14 @@ pub struct ServiceArgs {
     /// TCP port
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     pub port: u16,
-    /// Id of this instance. With one, it can have an address, metadata, any text as a tag, and several checks
-    #[arg(long, conflicts_with_all = ["when_all_fail", "check_timeout", "check_failures", "check_successes", "check_body"])]
-    #[arg(conflicts_with_all = ["check_method", "check_headers", "check_any_certificate", "program"])]
+    /// Id of this instance. Default: its name and port identify it
+    #[arg(long)]
     pub id: Option<String>,
-    /// Address of the instance. Default: those of the host
-    #[arg(long, value_name = "IP", requires = "id")]
-    pub address: Option<IpAddr>,
+    /// IP address or host name of the instance. Default: the addresses of the host
+    #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
+    pub address: Option<String>,
     /// Metadata; repeatable
-    #[arg(long, value_name = "NAME=VALUE", requires = "id", value_parser = parse_meta)]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_meta)]
     pub meta: Vec<(String, String)>,
     /// Tag; repeatable. The instance is also found as TAG.NAME.service.hive
     #[arg(long = "tag", value_name = "TAG")]
@@ -138,10 +135,10 @@ pub struct ServiceArgs {
     /// Share of requests relative to the other instances, 1 to 256. Default: 1
     #[arg(long, value_name = "N")]
     pub weight: Option<u16>,
-    /// What clients get if the checks of all instances fail: all or empty. Default: all
+    /// What clients get if the checks of all instances fail: all or empty. Default: all, but empty with --id
     #[arg(long, value_name = "all|empty")]
     pub when_all_fail: Option<String>,
-    /// Health check: a URL with http://, https:// or tcp://. Repeatable with --id
+    /// Health check: a URL with http://, https:// or tcp://; repeatable
     #[arg(long, value_name = "URL")]
     pub check: Vec<String>,
     /// The service reports itself, at least once in this time
@@ -189,44 +186,46 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, prin
 }
 
 async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
-    let result: HostServicesResult = match &args.id {
-        Some(id) => client.post(&ServiceChoice { service: None, id: Some(id.clone()) }.path("register"), &instance(args)).await?,
-        None if args.check.len() + usize::from(args.check_ttl.is_some()) > 1 => {
-            return Err(CliError::Usage("several checks need --id".to_owned()));
-        }
-        None => client.post(PATH, &registration(args)).await?,
+    let path = match &args.id {
+        Some(id) => ServiceChoice { service: None, id: Some(id.clone()) }.path("register"),
+        None => PATH.to_owned(),
     };
+    let result: ServiceChangeResult = client.post(&path, &keys(args)).await?;
     printer.result(&result, |result| format!("registered {}; it stays until `hivemind service delete`\n", names(result)))
 }
 
-fn instance(args: &ServiceArgs) -> InstanceBody {
-    let ServiceArgs { name, port, address, tags, meta, weight, check: mut checks, check_ttl, check_interval, .. } = args.clone();
-    checks.extend(check_ttl.map(|seconds| format!("{seconds}s")));
-    let (address, meta) = (address.map(|address| address.to_string()).unwrap_or_default(), meta.into_iter().collect());
-    InstanceBody { name, port, address, tags, meta, weight, checks, check_interval }
-}
-
-fn registration(args: &ServiceArgs) -> ServiceRegistration {
-    let program = (!args.program.is_empty()).then(|| ServiceCheck::Program(args.program.clone()));
-    let check = args.check.first().cloned().map(ServiceCheck::Url).or(program);
-    let mut body = ServiceRegistration::default();
-    (body.check_method, body.check_headers) = (args.check_method.clone(), args.check_headers.iter().cloned().collect());
-    body.service = ServiceBody {
-        name: args.name.clone(),
-        port: args.port,
-        tags: args.tags.clone(),
-        weight: args.weight,
-        when_all_fail: args.when_all_fail.clone(),
-        check,
-        check_ttl: args.check_ttl,
-        check_interval: args.check_interval,
-        check_timeout: args.check_timeout,
-        check_failures: args.check_failures,
-        check_successes: args.check_successes,
-        check_body: args.check_body.clone(),
-        check_verify: args.check_any_certificate.then_some(false),
-    };
-    body
+/// The options as the keys of a host file.
+fn keys(args: &ServiceArgs) -> Value {
+    let table = |pairs: &[(String, String)]| (!pairs.is_empty()).then(|| Value::from_iter(pairs.iter().cloned()));
+    let mut keys = json!({
+        "name": args.name,
+        "port": args.port,
+        "address": args.address,
+        "tags": args.tags,
+        "meta": table(&args.meta),
+        "weight": args.weight,
+        "when_all_fail": args.when_all_fail,
+        "check_interval": args.check_interval,
+        "check_timeout": args.check_timeout,
+        "check_failures": args.check_failures,
+        "check_successes": args.check_successes,
+        "check_body": args.check_body,
+        "check_method": args.check_method,
+        "check_headers": table(&args.check_headers),
+        "check_verify": args.check_any_certificate.then_some(false),
+    });
+    let checks: Vec<String> = args.check.iter().cloned().chain(args.check_ttl.map(|seconds| format!("{seconds}s"))).collect();
+    if !args.program.is_empty() {
+        keys["check"] = json!(args.program);
+    } else if args.id.is_some() || checks.len() > 1 {
+        keys["checks"] = json!(checks);
+    } else {
+        keys["check"] = json!(args.check.first());
+        keys["check_ttl"] = json!(args.check_ttl);
+    }
+    // An older node refuses a key that it does not know, even without a value.
+    keys.as_object_mut().expect("it is an object").retain(|_, value| !value.is_null());
+    keys
 }
 
 async fn remove(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
@@ -236,7 +235,10 @@ async fn remove(client: &ApiClient, service: &ServiceChoice, printer: &Printer) 
 
 async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Label>, wait: bool, printer: &Printer) -> Result<(), CliError> {
     let body = DrainBody { reason: reason.map(ToString::to_string) };
-    let result: HostServicesResult = client.post(&service.path("drain"), &body).await?;
+    let result: ServiceChangeResult = client.post(&service.path("drain"), &body).await?;
+    if let Some(warning) = &result.warning {
+        printer.note(&format!("warning: {warning}"));
+    }
     wait_for_clients(wait, printer).await;
     printer
         .result(&result, |result| format!("drained {}: clients do not get it until `hivemind service resume {service}`\n", names(result)))
@@ -255,20 +257,26 @@ async fn report(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let body = ReportBody { status, output: output.to_owned() };
-    let result: HostServicesResult = client.post(&service.path("report"), &body).await?;
+    let result: ServiceChangeResult = client.post(&service.path("report"), &body).await?;
     printer.result(&result, |result| format!("reported {}\n", names(result)))
 }
 
-async fn change(client: &ApiClient, service: &ServiceChoice, action: &str) -> Result<HostServicesResult, CliError> {
+async fn change(client: &ApiClient, service: &ServiceChoice, action: &str) -> Result<ServiceChangeResult, CliError> {
     client.post(&service.path(action), &json!({})).await
 }
 
-fn names(result: &HostServicesResult) -> String {
-    result.services.join(", ")
+fn names(result: &ServiceChangeResult) -> String {
+    result.result.services.join(", ")
 }
 
-fn parse_meta(text: &str) -> Result<(String, String), &'static str> {
-    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("write a name and a value: version=2")
+fn parse_address(text: &str) -> Result<String, String> {
+    let mut entry = ServiceEntry::default();
+    entry.address = text.to_owned();
+    match text.parse::<std::net::IpAddr>() {
+        Ok(address) => Ok(address.to_string()),
+        Err(_) if entry.host_name().is_some() => Ok(entry.address),
+        Err(_) => Err("write an IP address or a host name, without a port".to_owned()),
+    }
 }
 
 fn parse_header(text: &str) -> Result<(String, String), String> {

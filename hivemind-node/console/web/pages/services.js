@@ -21,14 +21,15 @@ export function services(signal) {
   const history = name && historyCard(signal, "History", { service: name });
   return () => {
     const [all, search] = [[...(list.items?.values() ?? [])], param("search")];
-    const isFound = (/** @type {Instance} */ one) => matches(search, one.name, one.host, one.status, ...one.tags);
+    const isFound = (/** @type {Instance} */ one) =>
+      matches(search, one.name, one.written_name ?? "", one.host, one.status, ...(one.all_tags ?? one.tags));
     const hint = list.complete === false && h("p.hint", {}, "This node is still collecting the services of some hosts.");
     if (!history)
       return [
         heading("Services", field("Name, host or tag", "search")),
         h("section.card", {}, hint, list.items ? serviceTable(all, isFound) : pending(list)),
       ];
-    const own = all.filter((one) => one.name === name);
+    const own = all.filter((one) => one.name === name || one.written_name === name);
     const instances = instanceTable(
       own.filter(isFound),
       "host",

@@ -44,9 +44,14 @@ export function instanceTable(instances, by, ifEmpty) {
         badge(status === "unknown" ? "down" : status),
         output && !reason?.includes(output) && h("p.note", {}, output),
       ],
-      Address: ({ address, tags, all_tags, id }) => [h("span.mono", {}, address), " ", chips(all_tags ?? tags), id && h("p.note", {}, id)],
-      "In DNS and nginx": ({ served, reason }) => [
-        served ? "Yes" : "No",
+      Address: ({ name, port, address, host_name, tags, all_tags, meta, id }) => [
+        h("span.mono", {}, host_name ? `${host_name}:${port}` : address),
+        " ",
+        chips([...(all_tags ?? tags), ...Object.entries(meta ?? {}).map(([key, value]) => `${key}=${value}`)]),
+        id && id !== `${name}:${port}` && h("p.note", {}, id),
+      ],
+      "In DNS and nginx": ({ served, only_in_dns, reason }) => [
+        served ? "Yes" : only_in_dns ? "In DNS" : "No",
         reason && h("span.note", {}, served ? ", but only because " : ": ", advice(reason)),
       ],
       Actions: has("admin") && buttons,

@@ -19,7 +19,7 @@ use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
-use hivemind_sections::{RegisteredHost, RegisteredService};
+use hivemind_sections::catalog::{RegistryHost, ServiceEntry};
 use tokio::sync::watch;
 
 use super::instances::{EntryInstances, Target};
@@ -81,7 +81,7 @@ struct PlacedEntry {
 }
 
 impl PlacedEntry {
-    fn services_on(&self, host: NodeId) -> impl Iterator<Item = &(Target, RegisteredService)> {
+    fn services_on(&self, host: NodeId) -> impl Iterator<Item = &(Target, ServiceEntry)> {
         self.entry.instances.iter().zip(&self.hosts).filter(move |(_, own)| **own == Some(host)).map(|(instance, _)| instance)
     }
 
@@ -104,7 +104,7 @@ struct RegisteredServices {
     /// The entries with an endpoint on each host.
     entries_of: BTreeMap<NodeId, BTreeSet<Subject>>,
     /// What the view has for each host.
-    shown: BTreeMap<NodeId, Vec<RegisteredService>>,
+    shown: BTreeMap<NodeId, Vec<ServiceEntry>>,
     /// The entries that the roles do not get completely, with the reason.
     faults: BTreeMap<Subject, String>,
     /// The entries for which a host has no room.
@@ -161,6 +161,7 @@ impl RegisteredServices {
     fn hosts_of(&self, entry: &EntryInstances, view: &View) -> impl Iterator<Item = Option<NodeId>> {
         entry.instances.iter().map(|(target, _)| match target {
             Target::Origin(name) | Target::Member(name) => view.member_by_name(name).map(|member| member.node),
+            Target::HostName(name) => Some(outside_id(name.as_bytes())),
             Target::Address(address) => Some(self.by_address.get(address).copied().unwrap_or_else(|| outside_host(*address))),
         })
     }
@@ -189,7 +190,7 @@ impl RegisteredServices {
             return None;
         }
         self.shown.insert(host, services.clone());
-        Some(Some(RegisteredHost { address, revision: revision.0, services }.encode().into()))
+        Some(Some(RegistryHost::new(address, revision.0, services).encode().into()))
     }
 
     /// The sorted entries that exceed the limit of a host. Older ones have priority, so that a new one does not displace them.
@@ -222,10 +223,14 @@ impl RegisteredServices {
 
 /// The id of a host outside the cluster.
 fn outside_host(address: IpAddr) -> NodeId {
-    let digest = match address {
-        IpAddr::V4(address) => keys::hash(&[&address.octets()]),
-        IpAddr::V6(address) => keys::hash(&[&address.octets()]),
-    };
+    match address {
+        IpAddr::V4(address) => outside_id(&address.octets()),
+        IpAddr::V6(address) => outside_id(&address.octets()),
+    }
+}
+
+fn outside_id(address: &[u8]) -> NodeId {
+    let digest = keys::hash(&[address]);
     NodeId::outside(digest.0.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
 }
 
@@ -233,7 +238,8 @@ fn outside_host(address: IpAddr) -> NodeId {
 mod tests {
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
-    use hivemind_sections::{Registration, ServiceHost, ServiceInstances};
+    use hivemind_sections::catalog::CatalogHost;
+    use hivemind_sections::{Registration, ServiceInstances};
     use hivemind_types::testing::fixture::{add, named_member, view_of};
 
     use super::*;
@@ -315,7 +321,7 @@ mod tests {
         }
         assert_eq!(cluster.registered.problems(), Vec::<String>::new());
         for unusable in
-            ["http://example.com/", "web1", "http://localhost:1/", "http://web9:80/", "http://web1:0/", "255.255.255.255:1", "unix:///a"]
+            ["http://10.0.0.256/", "web1", "http://localhost:1/", "http://web9:80/", "http://web1:0/", "255.255.255.255:1", "unix:///a"]
         {
             cluster.write("srv/dm/x", &format!(r#"{{"name":"x","endpoints":{{"x":"{unusable}"}}}}"#));
             assert_eq!(cluster.instances(), Vec::<String>::new(), "{unusable}");
@@ -334,8 +340,8 @@ mod tests {
         add(&mut cluster.view.cluster_state, member(2));
         assert_eq!(cluster.update(&before), 1);
         assert_eq!(cluster.instances(), ["dm web2 192.0.2.2:80 http"]);
-        let host = ServiceHost::of(&cluster.view, NodeId::new(1, 2)).unwrap();
-        assert_eq!(host.services[0].1, Some(Registration { entry: "srv/dm/host2".to_owned(), author: "ci".to_owned() }));
+        let host = CatalogHost::of(&cluster.view, NodeId::new(1, 2)).unwrap();
+        assert_eq!(host.services.entries[0].registration, Some(Registration { entry: "srv/dm/host2".to_owned(), author: "ci".to_owned() }));
         cluster.view.cluster_state = without_web2;
         assert_eq!((cluster.update(&before), cluster.view.registered.len()), (1, 0));
     }
@@ -343,8 +349,8 @@ mod tests {
     #[test]
     fn an_entry_that_is_left_out_is_a_problem_until_it_is_deleted_or_says_that_this_is_intended() {
         let mut cluster = Cluster::new();
-        let with_bad_name = r#"{"name":"x","endpoints":{"http":"192.0.2.9:80","admin_ui":"192.0.2.9:81"}}"#;
-        let entries = [("srv/my_db/x", with_bad_name), ("srv/dm/x", with_bad_name), ("srv/a/x", "junk"), ("srv/b/x", r#"{"name":"x"}"#)];
+        let with_bad_name = r#"{"name":"x","endpoints":{"http":"192.0.2.9:80","admin ui":"192.0.2.9:81"}}"#;
+        let entries = [("srv/_db/x", with_bad_name), ("srv/dm/x", with_bad_name), ("srv/a/x", "junk"), ("srv/b/x", r#"{"name":"x"}"#)];
         for (key, body) in entries {
             cluster.write(key, body);
             assert!(std::mem::take(&mut cluster.registered.has_new_problems));
@@ -353,7 +359,7 @@ mod tests {
         assert_eq!(cluster.instances(), ["dm c0000209 192.0.2.9:80 http"]);
         cluster.write("srv/dm/x", &with_bad_name.replacen('{', r#"{"ignore_dns_problems":true,"#, 1));
         cluster.write("srv/dm/leader", r#"{"name":"x"}"#);
-        for key in ["srv/my_db/x", "srv/a/x", "srv/b/x"] {
+        for key in ["srv/_db/x", "srv/a/x", "srv/b/x"] {
             cluster.write(key, "");
         }
         assert_eq!((cluster.registered.problems(), cluster.instances().len()), (Vec::new(), 1));

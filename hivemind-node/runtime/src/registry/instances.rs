@@ -1,16 +1,20 @@
 //! The service instances in an entry of the registry, and why an endpoint is not one.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use hivemind_api::registry::{Endpoint, Entry, EntryPath};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Record, Revision};
-use hivemind_sections::dns_names::{MAX_SERVICE_LABEL, parse_label};
-use hivemind_sections::limits::invalid_address_reason;
-use hivemind_sections::{RegisteredService, Registration, Service};
+use hivemind_sections::catalog::{Registration, ServiceEntry, names};
+use hivemind_sections::dns_names::parse_label;
+use hivemind_sections::limits::{MAX_TAGS_PER_SERVICE, invalid_address_reason};
 
 /// The endpoint of a service that has several. The others are services of their own.
 const MAIN_ENDPOINT: &str = "http";
+
+/// The maximum size of a tag, and of all metadata. Each endpoint of an entry has a copy, on each node that reads services.
+const MAX_OPTION_BYTES: usize = 4096;
 
 /// Where an endpoint leads.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,13 +24,15 @@ pub(super) enum Target {
     /// A name that only a member can have.
     Member(NodeName),
     Address(IpAddr),
+    /// The DNS name of a machine outside the cluster.
+    HostName(String),
 }
 
 /// What DNS servers and proxies get of an entry.
 #[derive(Debug, Default)]
 pub(super) struct EntryInstances {
     pub(super) revision: Revision,
-    pub(super) instances: Vec<(Target, RegisteredService)>,
+    pub(super) instances: Vec<(Target, ServiceEntry)>,
     /// Why the entry, or the first of its endpoints, is left out.
     pub(super) fault: Option<String>,
     /// Whether it is intended that something is left out.
@@ -34,7 +40,7 @@ pub(super) struct EntryInstances {
 }
 
 impl EntryInstances {
-    /// The endpoints of a record that have a place in DNS: a valid name, a port, and an address or the name of a member. `None` if the record is not
+    /// The endpoints of a record that have a place in DNS: a valid name, a port, and an address or a host name. `None` if the record is not
     /// a host of a service.
     pub(super) fn of(record: &Record) -> Option<Self> {
         let path = EntryPath::of(&record.subject)?;
@@ -59,9 +65,10 @@ impl EntryInstances {
             let service = if is_main { service.to_string() } else { format!("{service}-{name}") };
             match instance(&service, text, member.as_ref()) {
                 Ok((target, mut service)) => {
-                    service.tags.extend(parse_label(name, MAX_SERVICE_LABEL).map(|tag| tag.to_string()));
-                    let registration = Registration { entry: record.subject.to_string(), author: record.author.to_string() };
-                    found.instances.push((target, RegisteredService { service, registration }));
+                    service.tags.extend(names::dns_part(name));
+                    add_options(&mut service, &entry);
+                    service.registration = Some(Registration { entry: record.subject.to_string(), author: record.author.to_string() });
+                    found.instances.push((target, service));
                 }
                 Err(reason) => {
                     found.fault.get_or_insert_with(|| format!("its endpoint `{}` {}", printable(name), printable(&reason)));
@@ -72,21 +79,40 @@ impl EntryInstances {
     }
 }
 
+/// Adds the fields `tags`, `meta` and `weight` of an entry. With another type, such a field means something else to its client.
+fn add_options(service: &mut ServiceEntry, entry: &Entry) {
+    for tag in entry.field::<Vec<String>>("tags").unwrap_or_default().into_iter().take(MAX_TAGS_PER_SERVICE) {
+        if tag.len() <= MAX_OPTION_BYTES && !service.tags.contains(&tag) {
+            service.tags.push(tag);
+        }
+    }
+    let fits =
+        |meta: &BTreeMap<String, String>| meta.iter().map(|(name, value)| name.len() + value.len()).sum::<usize>() <= MAX_OPTION_BYTES;
+    service.meta = entry.field("meta").filter(fits).unwrap_or_default();
+    service.weight = entry.field("weight").unwrap_or(service.weight);
+}
+
 /// The instance of `service` at an endpoint. The error completes the words "its endpoint".
-fn instance(service: &str, text: &str, origin: Option<&NodeName>) -> Result<(Target, Service), String> {
-    let service = parse_label(service, MAX_SERVICE_LABEL).map_err(|error| format!("gives the service no valid DNS name: {error}"))?;
+fn instance(service: &str, text: &str, origin: Option<&NodeName>) -> Result<(Target, ServiceEntry), String> {
+    let name = names::parse_name(service).map_err(|error| format!("gives the service no valid DNS name: {error}"))?;
     let endpoint = Endpoint::parse(text).ok_or("names no host")?;
     let port = endpoint.port.filter(|port| *port != 0).ok_or("has no port")?;
     let host = endpoint.host.trim_end_matches('.');
+    let mut service = ServiceEntry::new(&name, port);
     let target = match host.parse::<IpAddr>().map(|address| address.to_canonical()) {
         _ if endpoint.is_local() => Target::Origin(origin.ok_or("is a loopback address of an unknown machine")?.clone()),
         Ok(address) => invalid_address_reason(address).map_or(Ok(Target::Address(address)), |reason| Err(format!("is {reason}")))?,
-        Err(_) => match member_in(host).ok_or_else(|| format!("names {host}, which is neither an IP address nor a member"))? {
-            member if Some(&member) == origin => Target::Origin(member),
-            member => Target::Member(member),
+        Err(_) => match member_in(host) {
+            Some(member) if Some(&member) == origin => Target::Origin(member),
+            Some(member) => Target::Member(member),
+            None => {
+                service.address = host.to_ascii_lowercase();
+                let name = service.host_name().ok_or_else(|| format!("names {host}, which is neither an IP address nor a host name"))?;
+                Target::HostName(name.to_owned())
+            }
         },
     };
-    Ok((target, Service::new(service.as_str(), port)))
+    Ok((target, service))
 }
 
 /// The member that a host name stands for: `web1`, or `web1.node.hive`.

@@ -3,7 +3,9 @@
 mod bound_hosts;
 mod discovery;
 mod instances;
+mod own_instances;
 
 pub(crate) use bound_hosts::delete_bound_hosts;
 pub use bound_hosts::is_gone;
 pub(crate) use discovery::ServiceDiscovery;
+pub use own_instances::own_instances;

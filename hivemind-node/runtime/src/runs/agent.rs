@@ -11,8 +11,8 @@ use hivemind_core::regions::{RegionCommand, RunCommand};
 use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
-use hivemind_sections::{Instance, InstanceList};
-use hivemind_sections::{Section as _, ServiceSection};
+use hivemind_sections::Section as _;
+use hivemind_sections::catalog::{HostServices, ServiceEntry};
 use hivemind_supervisor::{Backoff, TaskTracker};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
@@ -137,12 +137,11 @@ async fn describe_host(
         return;
     }
     while let Some(status) = node.wait_for_status(|status| status.machine.phase == Phase::Member).await {
-        let section = node.query(|machine| machine.own_section(&ServiceSection::kind())).await.ok().flatten();
-        let with_id = section.as_ref().and_then(|body| InstanceList::decode(body).ok()).unwrap_or_default().instances;
-        let services = section.and_then(|body| ServiceSection::decode(&body).ok()).unwrap_or_default().services;
+        let section = node.query(|machine| machine.own_section(&HostServices::kind())).await.ok().flatten();
+        let services = section.and_then(|body| HostServices::decode(&body).ok()).unwrap_or_default();
         let mut description = HostDescription {
             roles: status.roles.iter().map(|role| role.spec.name.to_string()).collect(),
-            services: services.into_iter().map(|service| service.name).chain(with_id.values().map(Instance::label)).collect(),
+            services: services.entries.iter().map(ServiceEntry::label).collect(),
             labels: commands.borrow().labels.iter().cloned().collect(),
             methods: methods.borrow_and_update().clone().unwrap_or_default(),
         };

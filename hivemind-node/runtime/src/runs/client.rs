@@ -100,7 +100,10 @@ impl RunClient {
     ///
     /// # Errors
     /// [`RunClientError`], also if none matches.
-    pub async fn select(&self, selector: HostSelector) -> Result<Selection, RunClientError> {
+    pub async fn select(&self, mut selector: HostSelector) -> Result<Selection, RunClientError> {
+        for service in &mut selector.services {
+            *service = hivemind_sections::catalog::names::label(service);
+        }
         match self.ask(RunQuestion::Targets(selector.clone())).await? {
             // A voter that lies must not get other hosts signed.
             RunResponse::Targets { names, admitted } if names.iter().all(|name| selector.allows_name(name.as_str())) => {

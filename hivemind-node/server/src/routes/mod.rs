@@ -12,7 +12,6 @@ mod fault_tolerance;
 mod features;
 mod grants;
 mod health;
-mod host_instances;
 mod host_services;
 mod list_stream;
 mod lists;
@@ -60,7 +59,6 @@ static RESOURCES: &[&[Route]] = &[
     grants::ROUTES,
     timing::ROUTES,
     health::ROUTES,
-    host_instances::ROUTES,
     host_services::ROUTES,
     member_actions::ROUTES,
     member_history::ROUTES,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, MemberState, PrometheusTargets};
+use hivemind_api::model::{ApiErrorKind, ListedInstance, MemberState, PrometheusTargets};
 
 use super::lists::has_all_configs;
 use crate::api_error::ApiError;
@@ -34,22 +34,40 @@ fn state_name(state: MemberState) -> String {
     format!("{state:?}").to_lowercase()
 }
 
+/// `None` if the instance has no address.
+fn service_target(listed: &ListedInstance) -> Option<PrometheusTargets> {
+    let service = &listed.detail.instance;
+    let identity = listed.detail.identity.as_ref()?;
+    let address = match &listed.host_name {
+        Some(name) => format!("{name}:{}", service.port),
+        None => service.address?.to_string(),
+    };
+    let other_tags = identity.all_tags.iter().filter(|tag| !service.tags.contains(tag));
+    let tags: Vec<&str> = service.tags.iter().chain(other_tags).map(String::as_str).collect();
+    let labels = [
+        ("__meta_hivemind_service", service.name.clone()),
+        ("__meta_hivemind_written_name", listed.written_name().to_owned()),
+        ("__meta_hivemind_id", identity.id.clone()),
+        ("__meta_hivemind_host", service.host.clone()),
+        // With commas at both ends, a relabeling rule finds a tag with `.*,v2,.*`.
+        ("__meta_hivemind_tags", format!(",{},", tags.join(","))),
+        ("__meta_hivemind_state", state_name(service.state)),
+    ];
+    let mut target = PrometheusTargets::new(address, labels);
+    for (name, value) in &identity.meta {
+        // Prometheus refuses the whole list if one label has an invalid name.
+        let name = name.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
+        target.labels.insert(format!("__meta_hivemind_metadata_{name}"), value.clone());
+    }
+    Some(target)
+}
+
 async fn service_targets(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if !has_all_configs(&view) {
         return Err(incomplete("services"));
     }
-    let targets = request.catalog()?.instances.into_iter().filter_map(|(_, service)| {
-        let service = service.instance.clone();
-        let labels = [
-            ("__meta_hivemind_service", service.name),
-            ("__meta_hivemind_host", service.host),
-            // With commas at both ends, a relabeling rule finds a tag with `.*,v2,.*`.
-            ("__meta_hivemind_tags", format!(",{},", service.tags.join(","))),
-            ("__meta_hivemind_state", state_name(service.state)),
-        ];
-        Some(PrometheusTargets::new(service.address?.to_string(), labels))
-    });
+    let targets = request.catalog()?.listed.into_iter().filter_map(|(_, listed)| service_target(&listed));
     request.respond(&view, &targets.collect::<Vec<_>>())
 }
 

@@ -9,11 +9,11 @@ mod members;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hivemind_api::model::{InstanceDetail, Member};
+use hivemind_api::model::{InstanceDetail, ListedInstance, Member};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::{Readiness, ServiceHost};
+use hivemind_sections::catalog::{CatalogHost, Readiness};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
@@ -27,9 +27,11 @@ pub struct Catalog {
     /// The members, by name.
     pub members: OrdMap<String, Arc<Member>>,
     /// The instances, by a key that begins with `SERVICE/HOST/`.
+    pub listed: OrdMap<String, Arc<ListedInstance>>,
+    /// The part of each instance that 0.1.1 has released, by the same key. It shares its memory with `listed`.
     pub instances: OrdMap<String, Arc<InstanceDetail>>,
-    /// The readiness of each instance, by the same key.
-    readiness: OrdMap<String, Option<Readiness>>,
+    /// The readiness of each instance, and whether it has an IP address, by the same key.
+    readiness: OrdMap<String, (Option<Readiness>, bool)>,
 }
 
 /// The catalog of a node. It is built when the first reader needs it. Clones are the same.
@@ -60,8 +62,8 @@ impl SharedCatalog {
 
 impl Catalog {
     fn new(view: Arc<View>) -> Self {
-        let nodes = view.members().map(|member| member.node).chain(ServiceHost::ids(&view)).collect();
-        let catalog = Catalog { view, members: OrdMap::new(), instances: OrdMap::new(), readiness: OrdMap::new() };
+        let nodes = view.members().map(|member| member.node).chain(CatalogHost::ids(&view)).collect();
+        let catalog = Catalog { view, members: OrdMap::new(), listed: OrdMap::new(), instances: OrdMap::new(), readiness: OrdMap::new() };
         catalog.with_hosts(&nodes, BTreeSet::new())
     }
 
@@ -70,9 +72,10 @@ impl Catalog {
         for &node in &nodes {
             self.view.member(node).and_then(|member| self.members.remove(member.name.as_str()));
             for former in instances::of_host(&self.view, node) {
+                self.listed.remove(&former.key);
                 self.instances.remove(&former.key);
                 self.readiness.remove(&former.key);
-                services.insert(former.detail.instance.name);
+                services.insert(former.listed.detail.instance.name.clone());
             }
         }
         Catalog { view, ..self }.with_hosts(&nodes, services)
@@ -84,24 +87,34 @@ impl Catalog {
         for &node in nodes {
             self.members.extend(self.view.member(node).map(|member| (member.name.to_string(), Arc::new(member_json(&self.view, member)))));
             for candidate in instances::of_host(&self.view, node) {
-                services.insert(candidate.detail.instance.name.clone());
-                self.readiness.insert(candidate.key.clone(), candidate.readiness);
-                added.insert(candidate.key, candidate.detail);
+                services.insert(candidate.listed.detail.instance.name.clone());
+                self.readiness.insert(candidate.key.clone(), (candidate.readiness, candidate.listed.host_name.is_none()));
+                added.insert(candidate.key, candidate.listed);
             }
         }
         for service in services {
-            let best = self.readiness.range(keys_of(&service)).filter_map(|(_, readiness)| *readiness).min();
-            for (key, readiness) in self.readiness.range(keys_of(&service)) {
-                let is_served = best.is_some() && *readiness == best;
-                let outdated = || self.instances.get(key).filter(|known| known.instance.served != is_served).map(|known| (**known).clone());
-                if let Some(mut detail) = added.remove(key).or_else(outdated) {
-                    detail.instance.served = is_served;
-                    detail.reason = detail.instance.left_out().or_else(|| detail.instance.doubt().map(str::to_owned));
-                    self.instances.insert(key.clone(), Arc::new(detail));
-                }
-            }
+            self.choose_instances(&service, &mut added);
         }
         self
+    }
+
+    fn choose_instances(&mut self, service: &str, added: &mut BTreeMap<String, ListedInstance>) {
+        let all = || self.readiness.range(keys_of(service));
+        // Proxies choose among the instances with an IP address, and DNS among all.
+        let best_for_proxies = all().filter_map(|(_, (readiness, has_ip))| readiness.filter(|_| *has_ip)).min();
+        let best_for_dns = all().filter_map(|(_, (readiness, _))| *readiness).min();
+        for (key, &(readiness, has_ip)) in all() {
+            let is_served = has_ip && readiness.is_some() && readiness == best_for_proxies;
+            let only_in_dns = !has_ip && readiness.is_some() && readiness == best_for_dns;
+            let is_outdated = |known: &&Arc<ListedInstance>| known.detail.instance.served != is_served || known.only_in_dns != only_in_dns;
+            let outdated = || self.listed.get(key).filter(is_outdated).map(|known| (**known).clone());
+            let Some(mut listed) = added.remove(key).or_else(outdated) else { continue };
+            listed.only_in_dns = only_in_dns;
+            Arc::make_mut(&mut listed.detail).instance.served = is_served;
+            Arc::make_mut(&mut listed.detail).reason = listed.reason();
+            self.instances.insert(key.clone(), Arc::clone(&listed.detail));
+            self.listed.insert(key.clone(), Arc::new(listed));
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::{Event, LogEvent};
 use hivemind_runtime::{AppliedEvent, Feed, FeedItem, NodeHandle};
-use hivemind_sections::ServiceHost;
+use hivemind_sections::catalog::{CatalogHost, ServiceEntry};
 
 use super::cursor::Cursor;
 use super::event_json::{MemberNames, event_json};
@@ -147,7 +147,7 @@ impl Follower<'_> {
 
 /// A host that leaves, from the last view that has it. `None` if it has no services.
 fn former_host(view: &View, node: NodeId, left: Timestamp) -> Option<FormerHost> {
-    let host = ServiceHost::of(view, node).filter(|host| !host.services.is_empty())?;
-    let services: BTreeSet<String> = host.services.into_iter().map(|(service, _)| service.name).collect();
+    let host = CatalogHost::of(view, node).filter(|host| !host.services.entries.is_empty())?;
+    let services: BTreeSet<String> = host.services.entries.iter().map(ServiceEntry::label).collect();
     Some(FormerHost { host: host.name.to_string(), services: services.into_iter().collect(), left_ms: left.0 })
 }

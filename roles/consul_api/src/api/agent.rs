@@ -1,6 +1,6 @@
 //! The reads below `/v1/agent` and `/v1/status`: this node, its services, and the members.
 
-use hivemind_sections::{InstanceList, InstanceRequest};
+use hivemind_sections::catalog::{CatalogHost, ChangeRequest};
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 use serde_json::{Value, json};
@@ -50,7 +50,7 @@ pub(super) async fn members(request: &Request<'_>) -> Reply {
 
 pub(super) fn describe(request: &Request<'_>) -> Reply {
     let view = request.readable_view()?;
-    let node = objects::node(&Host::new(&view, view.node, InstanceList::default()).ok_or_else(Refusal::no_leader)?, request.datacenter);
+    let node = objects::node(&Host::new(&view, view.node, None).ok_or_else(Refusal::no_leader)?, request.datacenter);
     Ok(json(&json!({
         "Config": {
             "Datacenter": request.datacenter, "NodeName": node["Node"], "NodeID": node["ID"], "Server": view.cluster_state.is_voter(view.node),
@@ -66,20 +66,20 @@ pub(super) fn describe(request: &Request<'_>) -> Reply {
 async fn own(request: &Request<'_>, objects: fn(&Host) -> Vec<(&String, Value)>) -> Result<Value, Refusal> {
     let view = request.readable_view()?;
     let filter = Filter::parse(request.text("filter"), || objects(&sample_host("")).into_iter().map(|(_, object)| object).collect())?;
-    let list = match request.node.services() {
-        Some(registry) => registry.instances(InstanceRequest::default()).await?.list,
-        None => InstanceList::default(),
+    let catalog = match request.node.services() {
+        Some(registry) => CatalogHost::with_published(&view, view.node, registry.change(ChangeRequest::default()).await?.services),
+        None => CatalogHost::of(&view, view.node),
     };
-    let host = Host::new(&view, view.node, list).ok_or_else(Refusal::no_leader)?;
+    let host = Host::new(&view, view.node, catalog.as_ref()).ok_or_else(Refusal::no_leader)?;
     Ok(objects(&host).into_iter().filter(|(_, object)| filter.accepts(object)).collect())
 }
 
 fn services_of(host: &Host) -> Vec<(&String, Value)> {
-    host.list.instances.iter().filter(|(id, _)| *id != VOTER_SERVICE).map(|(id, instance)| (id, objects::service(id, instance))).collect()
+    host.instances.iter().filter(|(id, _)| *id != VOTER_SERVICE).map(|(id, instance)| (id, objects::service(id, instance))).collect()
 }
 
 fn checks_of(host: &Host) -> Vec<(&String, Value)> {
-    host.list.checks.iter().filter(|(id, _)| *id != HOST_CHECK).map(|check| (check.0, objects::check(host, check))).collect()
+    host.checks.iter().filter(|(id, _)| *id != HOST_CHECK).map(|check| (check.0, objects::check(host, check))).collect()
 }
 
 pub(super) async fn services(request: &Request<'_>) -> Reply {

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::{HealthStatus, Instance};
+use hivemind_sections::HealthStatus;
+use hivemind_sections::catalog::{ServiceEntry, names};
 use serde_json::{Value, json};
 
 use super::filter::Filter;
@@ -74,13 +75,13 @@ impl Query {
         }
     }
 
-    fn selects(&self, instance: &Instance) -> bool {
+    fn selects(&self, instance: &ServiceEntry) -> bool {
         instance.name.to_lowercase() == self.name
-            && self.tags.iter().all(|wanted| instance.tags.iter().any(|tag| tag.eq_ignore_ascii_case(wanted)))
+            && self.tags.iter().all(|wanted| instance.tags.iter().any(|tag| names::is_same_tag(tag, wanted)))
     }
 
-    fn with_checks(&self, host: &Host, (id, instance): (&String, &Instance), datacenter: &str) -> Option<Value> {
-        let mut checks: Vec<_> = host.list.checks_of(id).collect();
+    fn with_checks(&self, host: &Host, id: &str, instance: &ServiceEntry, datacenter: &str) -> Option<Value> {
+        let mut checks: Vec<_> = host.checks_of(id).collect();
         checks.sort_by_key(|(_, check)| &check.instance);
         let is_selected = !self.only_passing || checks.iter().all(|(_, check)| check.health.status == HealthStatus::Passing);
         let checks = checks.into_iter().map(|one| check(host, one));
@@ -90,7 +91,7 @@ impl Query {
 
     /// The objects of one host that the filter accepts.
     fn rows(&self, host: &Host, datacenter: &str) -> Vec<Value> {
-        let (instances, checks) = (&host.list.instances, host.list.checks.iter());
+        let (instances, checks) = (&host.instances, host.checks.iter());
         let selected = instances.iter().filter(|(_, instance)| self.list == List::Names || self.selects(instance));
         let is_listed = |instance: &str, status| match self.list {
             List::ChecksOfService => instances.get(instance).is_some_and(|instance| self.selects(instance)),
@@ -103,7 +104,7 @@ impl Query {
             List::Names | List::Instances => {
                 selected.map(|(id, instance)| flat_service(node(host, datacenter), service(id, instance))).collect()
             }
-            List::InstancesWithChecks => selected.filter_map(|instance| self.with_checks(host, instance, datacenter)).collect(),
+            List::InstancesWithChecks => selected.filter_map(|(id, instance)| self.with_checks(host, id, instance, datacenter)).collect(),
             List::ChecksOfNode | List::ChecksOfService | List::ChecksInState => {
                 checks.filter(|(_, check)| is_listed(&check.instance, check.health.status)).map(|one| check(host, one)).collect()
             }

@@ -1,7 +1,8 @@
 //! Nodes, services and checks as JSON.
 
 use hivemind_client::later::SessionId;
-use hivemind_sections::{CheckState, Health, HealthStatus, Instance, InstanceList};
+use hivemind_sections::catalog::ServiceEntry;
+use hivemind_sections::{CheckState, Health, HealthStatus};
 use serde_json::{Value, json};
 
 use crate::directory::Host;
@@ -24,8 +25,8 @@ pub(super) fn node(host: &Host, datacenter: &str) -> Value {
     })
 }
 
-pub(super) fn service(id: &str, instance: &Instance) -> Value {
-    let Instance { name, port, address, tags, meta, weight, extra, .. } = instance;
+pub(super) fn service(id: &str, instance: &ServiceEntry) -> Value {
+    let ServiceEntry { name, port, address, tags, meta, weight, extra, .. } = instance;
     // Any host can publish these. A value of another type would make the whole answer unreadable for Go clients.
     let number = |name, default: u16| extra.get(name).and_then(Value::as_i64).unwrap_or(default.into());
     let mut service = json!({
@@ -54,7 +55,7 @@ pub(super) fn flat_service(node: Value, service: Value) -> Value {
 }
 
 pub(super) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
-    let (service, tags) = host.list.instances.get(&check.instance).map_or(("", &[][..]), |instance| (&instance.name, &instance.tags));
+    let (service, tags) = host.instances.get(&check.instance).map_or(("", &[][..]), |instance| (&instance.name, &instance.tags));
     json!({
         "Node": host.name, "CheckID": id, "Name": check.name, "Notes": check.notes, "Type": check.kind,
         "Status": status_name(check.health.status), "Output": check.health.output,
@@ -64,9 +65,10 @@ pub(super) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
 
 /// A host with one of everything. Its JSON shows which fields a filter can name.
 pub(super) fn sample_host(service: &str) -> Host {
-    let (mut list, text) = (InstanceList::default(), || "sample".to_owned());
+    let text = || "sample".to_owned();
+    let mut host = Host { name: text(), ..Host::default() };
     let health = Health { status: HealthStatus::Passing, output: text() };
-    list.instances.insert(text(), Instance { name: service.to_owned(), ..Instance::default() });
-    list.checks.insert(text(), CheckState { name: text(), notes: text(), instance: text(), kind: text(), health });
-    Host { name: text(), id: None, address: None, list }
+    host.instances.insert(text(), ServiceEntry::new(service, 0).into());
+    host.checks.insert(text(), CheckState { name: text(), notes: text(), instance: text(), kind: text(), health });
+    host
 }

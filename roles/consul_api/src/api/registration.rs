@@ -1,12 +1,14 @@
 //! The changes below `/v1/agent`: services, checks and maintenance.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hivemind_client::ClientError;
-use hivemind_sections::{CheckDefinition, Health, HealthStatus, Instance, InstanceChange, InstanceRequest};
+use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, RegistryHost, ServiceEntry, Target, UrlProbe};
+use hivemind_sections::{Health, HealthStatus, WhenAllFail};
 use hivemind_types::wire::access::Label;
 use hivemind_types::wire::command::{Command, Outcome};
-use hivemind_types::wire::feature::SESSIONS;
+use hivemind_types::wire::feature::{SERVICES_2, SESSIONS};
 use http::{Response, StatusCode};
 use serde_json::{Map, Value, json};
 use tokio::time::timeout;
@@ -18,12 +20,21 @@ use super::request::{PATIENCE, Request};
 use crate::directory::{DRAIN_CHECK, Host};
 
 /// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply for an unknown id.
-async fn change(request: &Request<'_>, changes: Vec<InstanceChange>, if_missing: Reply) -> Reply {
+async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) -> Reply {
     let grants = request.registration_grants()?;
-    request.view()?.cluster_state.has_feature(SESSIONS).then_some(()).ok_or(ClientError::Unsupported)?;
+    let view = request.view()?;
+    if !view.cluster_state.has_feature(SESSIONS) {
+        return Err(ClientError::Unsupported.into());
+    }
+    let mut change = ChangeRequest::new(changes);
+    // A client that may drain the whole host may also change the services from other sources.
+    change.requester.is_limited = grants.as_ref().is_some_and(|grants| !grants.allow_registration("*"));
+    change.requester.grants = grants;
+    change.in_registry = RegistryHost::of(&view, view.node).unwrap_or_default().entries;
+    change.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let no_role = || Refusal::failed("this node publishes no services; add the table [roles.host] to its node.toml, and restart it");
     let registry = request.node.services().ok_or_else(no_role)?;
-    let seq = match registry.instances(InstanceRequest { changes, grants, dry_run: false }).await.map_err(Refusal::from) {
+    let seq = match registry.change(change).await.map_err(Refusal::from) {
         Err(Refusal(StatusCode::NOT_FOUND, _)) => return if_missing,
         response => response?.seq,
     };
@@ -42,7 +53,7 @@ fn status(fields: &Fields) -> Result<Option<HealthStatus>, Refusal> {
         .transpose()
 }
 
-fn definition(fields: &Fields, name: String, instance: String) -> Result<CheckDefinition, Refusal> {
+fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> {
     if ["Args", "ScriptArgs", "Script", "DockerContainerID"].iter().any(|name| fields.is_set(name)) {
         return Err(Refusal::bad("Scripts are disabled: this API never accepts a check that runs a program; write it to a host file"));
     }
@@ -56,28 +67,32 @@ fn definition(fields: &Fields, name: String, instance: String) -> Result<CheckDe
     }
     let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
     let tcp = fields.text("TCP")?.map(|address| format!("tcp://{}{address}", if address.starts_with(':') { "localhost" } else { "" }));
-    let (url, interval) = match (fields.text("HTTP")?.or(tcp), time("Interval")?, time("TTL")?) {
-        (Some(url), Some(interval), None) => (url, interval),
-        (None, None, Some(ttl)) => (String::new(), ttl),
+    let (probe, interval) = match (fields.text("HTTP")?.or(tcp), time("Interval")?, time("TTL")?) {
+        (Some(url), Some(interval), None) => (Probe::Url(url_probe(fields, url)?), interval),
+        (None, None, Some(ttl)) => (Probe::Report, ttl),
         _ => return Err(Refusal::bad("Invalid check: give a TTL, or an Interval with HTTP or TCP")),
     };
+    let mut check = CheckSpec::default();
+    check.name = name;
+    check.notes = fields.get("Notes")?;
+    check.probe = probe;
+    check.interval = interval;
+    check.timeout = time("Timeout")?.unwrap_or(Duration::from_secs(10));
+    check.failures = fields.get("FailuresBeforeCritical")?;
+    check.successes = fields.get("SuccessBeforePassing")?;
+    check.first_status = status(fields)?;
+    // As in Consul: a service that starts slowly must not be removed.
+    check.remove_after = time("DeregisterCriticalServiceAfter")?.map(|time| time.max(Duration::from_mins(1)));
+    Ok(Box::new(check))
+}
+
+fn url_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
     let headers = fields.get::<BTreeMap<String, Vec<String>>>("Header")?.into_iter().map(|(name, values)| (name, values.join(", ")));
-    Ok(CheckDefinition {
-        name,
-        notes: fields.get("Notes")?,
-        instance,
-        url,
-        interval,
-        timeout: time("Timeout")?,
-        method: fields.text("Method")?.map(|method| method.to_uppercase()),
-        headers: fields.text("TLSServerName")?.map(|name| ("Host".to_owned(), name)).into_iter().chain(headers).collect(),
-        accepts_any_certificate: fields.get("TLSSkipVerify")?,
-        failures: fields.get("FailuresBeforeCritical")?,
-        successes: fields.get("SuccessBeforePassing")?,
-        first_status: status(fields)?,
-        // As in Consul: a service that starts slowly must not be removed.
-        remove_after: time("DeregisterCriticalServiceAfter")?.map(|time| time.max(std::time::Duration::from_mins(1))),
-    })
+    let mut probe = UrlProbe::new(url);
+    probe.method = fields.text("Method")?.map(|method| method.to_uppercase());
+    probe.headers = fields.text("TLSServerName")?.map(|name| ("Host".to_owned(), name)).into_iter().chain(headers).collect();
+    probe.accepts_any_certificate = fields.get("TLSSkipVerify")?;
+    Ok(probe)
 }
 
 /// What only this API returns. See [`super::objects::service`].
@@ -111,25 +126,24 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
     {
         return Err(Refusal::bad("hivemind has no service mesh; register the service without Kind, Proxy and Connect"));
     }
-    let (id, address, extra) = (fields.text("ID")?.unwrap_or_else(|| name.clone()), fields.get::<String>("Address")?, extra(&fields)?);
+    let id = fields.text("ID")?.unwrap_or_else(|| name.clone());
+    let address: String = fields.get("Address")?;
     if matches!(address.as_str(), "0.0.0.0" | "::" | "[::]") {
         return Err(Refusal::bad("Invalid service address: give one at which others reach it, or none"));
     }
-    let (check_name, weight) = (format!("Service '{name}' check"), fields.get::<Fields>("Weights")?.get("Passing")?);
-    let instance = Instance {
-        name,
-        port: fields.get("Port")?,
-        address,
-        tags: fields.get("Tags")?,
-        meta: fields.get("Meta")?,
-        weight,
-        drain: None,
-        extra,
-    };
-    let mut changes = vec![InstanceChange::Put(id.clone(), instance.registered_by(request.credential_id()))];
+    let mut entry = ServiceEntry::new(&name, fields.get("Port")?);
+    entry.id = Some(id.clone());
+    entry.address = address;
+    entry.tags = fields.get("Tags")?;
+    entry.meta = fields.get("Meta")?;
+    entry.extra = extra(&fields)?;
+    entry.weight = fields.get::<Fields>("Weights")?.get("Passing")?;
+    entry.when_all_fail = WhenAllFail::Empty;
+    entry.credential = request.credential_id();
+    let mut changes = vec![Change::Put(Box::new(entry))];
     if request.boolean("replace-existing-checks")? == Some(true) {
         // For these clients, maintenance is a check too.
-        changes.extend([InstanceChange::ClearChecks(id.clone()), InstanceChange::Drain(id.clone(), None)]);
+        changes.extend([Change::ClearChecks(id.clone()), Change::Drain(Target::Id(id.clone()), None)]);
     }
     let mut checks: Vec<Fields> = fields.get("Checks")?;
     if fields.is_set("Check") {
@@ -137,8 +151,8 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
     }
     for (number, check) in (1..).zip(&checks) {
         let default_id = if checks.len() == 1 { format!("service:{id}") } else { format!("service:{id}:{number}") };
-        let definition = definition(check, check.text("Name")?.unwrap_or_else(|| check_name.clone()), id.clone())?;
-        changes.push(InstanceChange::PutCheck(check.text("CheckID")?.unwrap_or(default_id), definition));
+        let definition = definition(check, check.text("Name")?.unwrap_or_else(|| CheckSpec::default_name(&name)))?;
+        changes.push(Change::PutCheck(CheckKey::with_id(check.text("CheckID")?.unwrap_or(default_id), &id), definition));
     }
     change(request, changes, Err(Refusal::failed("this node cannot register services with an id"))).await
 }
@@ -148,10 +162,10 @@ pub(super) async fn add_check(request: &Request<'_>) -> Reply {
     let (name, instance) = (fields.text("Name")?.ok_or_else(|| Refusal::bad("Missing check name"))?, fields.get::<String>("ServiceID")?);
     let id = fields.text("ID")?.or(fields.text("CheckID")?).unwrap_or_else(|| name.clone());
     let missing = Refusal::failed(format!("ServiceID {instance:?} does not exist"));
-    change(request, vec![InstanceChange::PutCheck(id, definition(&fields, name, instance)?)], Err(missing)).await
+    change(request, vec![Change::PutCheck(CheckKey::with_id(id, &instance), definition(&fields, name)?)], Err(missing)).await
 }
 
-pub(super) async fn remove(request: &Request<'_>, removal: InstanceChange) -> Reply {
+pub(super) async fn remove(request: &Request<'_>, removal: Change) -> Reply {
     change(request, vec![removal], Ok(Response::default())).await
 }
 
@@ -168,7 +182,7 @@ pub(super) async fn update(request: &Request<'_>, id: &str) -> Reply {
 
 async fn report(request: &Request<'_>, id: &str, health: Health) -> Reply {
     let missing = Refusal::failed(format!("CheckID {id:?} does not have associated TTL"));
-    change(request, vec![InstanceChange::Report(id.to_owned(), health)], Err(missing)).await
+    change(request, vec![Change::ReportCheck(id.to_owned(), health)], Err(missing)).await
 }
 
 /// The reason of a maintenance that begins. `None` if it ends.
@@ -179,7 +193,7 @@ fn reason(request: &Request<'_>) -> Result<Option<String>, Refusal> {
 
 pub(super) async fn drain_service(request: &Request<'_>, id: &str) -> Reply {
     let missing = Refusal::missing(format!("No service registered with ID {id:?}"));
-    change(request, vec![InstanceChange::Drain(id.to_owned(), reason(request)?)], Err(missing)).await
+    change(request, vec![Change::Drain(Target::Id(id.to_owned()), reason(request)?)], Err(missing)).await
 }
 
 pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
@@ -196,7 +210,7 @@ pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
         Outcome::OutcomeUnknown => return Err(Refusal::failed("the leader did not answer in time; try again")),
     }
     let (key, mut directory) = ((own.name.to_string(), own.node), request.directory.clone());
-    let shows_it = |host: &std::sync::Arc<Host>| host.list.checks.contains_key(DRAIN_CHECK) == is_drained;
+    let shows_it = |host: &std::sync::Arc<Host>| host.checks.contains_key(DRAIN_CHECK) == is_drained;
     drop(timeout(PATIENCE, directory.wait_for(|directory| directory.hosts.get(&key).is_none_or(shows_it))).await);
     Ok(Response::default())
 }

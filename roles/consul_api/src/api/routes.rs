@@ -1,7 +1,8 @@
 //! The table of all routes. A request reaches a function only through it.
 
 use hivemind_client::BoxFuture;
-use hivemind_sections::{HealthStatus, InstanceChange};
+use hivemind_sections::HealthStatus;
+use hivemind_sections::catalog::{Change, Target};
 
 use super::catalog::List;
 use super::input::{self, Body};
@@ -116,12 +117,12 @@ const ROUTES: &[Route] = &[
     put("/v1/agent/service/register", &["replace-existing-checks"], |_, request, _| Box::pin(registration::add_service(request)))
         .with_body(Body::Json(&input::SERVICE)),
     put("/v1/agent/service/deregister/{*instance}", &[], |_, request, id| {
-        Box::pin(registration::remove(request, InstanceChange::Remove(id.to_owned())))
+        Box::pin(registration::remove(request, Change::Remove(Target::Id(id.to_owned()))))
     }),
     put("/v1/agent/service/maintenance/{*instance}", MAINTENANCE, |_, request, id| Box::pin(registration::drain_service(request, id))),
     put("/v1/agent/check/register", &[], |_, request, _| Box::pin(registration::add_check(request))).with_body(Body::Json(&input::CHECK)),
     put("/v1/agent/check/deregister/{*check}", &[], |_, request, id| {
-        Box::pin(registration::remove(request, InstanceChange::RemoveCheck(id.to_owned())))
+        Box::pin(registration::remove(request, Change::RemoveCheck(id.to_owned())))
     }),
     put("/v1/agent/check/pass/{*check}", &["note"], |_, request, id| {
         Box::pin(registration::set_status(request, id, HealthStatus::Passing))

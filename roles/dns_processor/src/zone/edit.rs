@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hivemind_sections::{Readiness, Service};
+use hivemind_sections::catalog::{Readiness, ServiceEntry};
 use hivemind_types::ids::NodeId;
 
 use super::contributions::Contributor;
@@ -25,11 +25,11 @@ impl ZoneEdit {
 
     /// Sets what a host publishes. `None` removes the host.
     pub fn set_host(&mut self, node: NodeId, published: Option<PublishedHost>) {
-        self.set_host_with(node, published, &[]);
+        self.set_host_with(node, published, Vec::new());
     }
 
     /// Like [`set_host`](Self::set_host), with the services that programs have registered for the host.
-    pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, registered: &[Service]) {
+    pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, registered: Vec<ServiceEntry>) {
         let old = self.zone.hosts.get(&node).cloned();
         let (new, rejected) = match published {
             Some(published) => {

@@ -1,16 +1,14 @@
 //! The state of one host in the zone: its active sections and the DNS records that result from them.
 
-use std::borrow::Cow;
-
 use bytes::Bytes;
-
-use hivemind_sections::InstanceList;
-use hivemind_sections::{DnsSection, HostSection, Readiness, Section, Service, ServiceSection};
+use hivemind_sections::catalog::{CatalogHost, HostServices, ServiceEntry};
+use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
 use super::input::PublishedHost;
-use super::member_records::{self, NameRecords, RecordSource, RecordsByName};
+use super::member_records::{self, NameRecords};
 use super::rejected_data::{RejectReason, RejectedData};
+use super::service_records::service_records;
 use super::settings::ZoneSettings;
 
 /// The active sections of a host, which are the last valid ones, and their DNS records.
@@ -20,7 +18,8 @@ pub(crate) struct HostEntry {
     pub(crate) joined: u64,
     pub(crate) seq: Seq,
     pub(crate) readiness: Readiness,
-    has_address: bool,
+    /// Whether an instance that clients should get needs the addresses of the host, which has none.
+    needs_address: bool,
     /// The sections share their bytes with the config.
     host: Option<Bytes>,
     service: Option<Bytes>,
@@ -36,7 +35,7 @@ impl HostEntry {
         settings: &ZoneSettings,
         node: NodeId,
         published: PublishedHost,
-        registered: &[Service],
+        registered: Vec<ServiceEntry>,
         last: Option<&HostEntry>,
     ) -> (Self, Vec<RejectedData>) {
         let mut rejected = Vec::new();
@@ -45,25 +44,22 @@ impl HostEntry {
         };
         let dns_name = member_records::host_name(settings, node, &published.name);
         let host = active_section(&published, last.and_then(|last| last.host.clone()), &mut reject, |section| {
-            Ok(member_records::host_records(settings, &dns_name, section))
+            Ok(member_records::host_records(settings, &dns_name, &section))
         });
         let (host, host_records) = host.unzip();
-        let addresses = &host.as_ref().and_then(|body| HostSection::decode(body).ok()).unwrap_or_default();
-        let records_with = |section: &ServiceSection| {
-            member_records::service_records(settings, &dns_name, addresses, &with_registered(section, registered))
-        };
-        let service = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, records_with);
-        let (service, service_records) = service.unzip();
-        let service_records = service_records.or_else(|| records_with(&ServiceSection::default()).ok());
+        let addresses = host.as_ref().and_then(|body| HostSection::decode(body).ok()).unwrap_or_default().addresses;
+        let (service, services) = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, Ok).unzip();
+        let mut services: HostServices = services.unwrap_or_default();
+        services.add_from_registry(registered);
+        let catalog = CatalogHost::new(published.name.clone(), addresses, services);
+        let needs_address = catalog.lacks_address();
         let dns = active_section(&published, last.and_then(|last| last.dns.clone()), &mut reject, |section| {
-            member_records::dns_section_records(settings, &published.name, section)
+            member_records::dns_section_records(settings, &published.name, &section)
         });
         let (dns, dns_records) = dns.unzip();
         // No entries overwrite each other: each section has its own source.
-        let mut all: RecordsByName = [host_records, service_records].into_iter().flatten().flatten().collect();
-        if let Some(list) = published.sections.get(&InstanceList::kind()).and_then(|body| InstanceList::decode(body).ok()) {
-            member_records::add_instances(settings, &published.name, addresses, &list, &mut all);
-        }
+        let mut all = service_records(settings, &dns_name, &catalog);
+        all.extend(host_records.into_iter().flatten());
         member_records::add_mirrors(settings, &mut all);
         all.extend(dns_records.into_iter().flatten());
         let PublishedHost { name, joined, seq, readiness, sections: _ } = published;
@@ -73,7 +69,7 @@ impl HostEntry {
                 joined,
                 seq,
                 readiness,
-                has_address: !addresses.addresses.is_empty(),
+                needs_address,
                 host,
                 service,
                 dns,
@@ -84,47 +80,34 @@ impl HostEntry {
     }
 
     pub(super) fn encoded_section(&self, kind: &SectionKind) -> Option<Bytes> {
-        let all = [(HostSection::kind(), &self.host), (ServiceSection::kind(), &self.service), (DnsSection::kind(), &self.dns)];
+        let all = [(HostSection::kind(), &self.host), (HostServices::kind(), &self.service), (DnsSection::kind(), &self.dns)];
         all.into_iter().find(|(known, _)| known == kind)?.1.clone()
     }
 
     /// Whether clients should get services of this host, but it has no address.
     pub(super) fn lacks_address(&self) -> bool {
-        self.readiness == Readiness::Ready
-            && !self.has_address
-            && self.name_records.iter().any(|records| matches!(records.source, RecordSource::Service | RecordSource::FailingService))
+        self.readiness == Readiness::Ready && self.needs_address
     }
 }
 
-/// A section with the registered services that it does not have itself.
-fn with_registered<'s>(section: &'s ServiceSection, registered: &[Service]) -> Cow<'s, ServiceSection> {
-    let mut all = Cow::Borrowed(section);
-    for service in registered {
-        if section.services.iter().all(|published| (published.port, &published.name) != (service.port, &service.name)) {
-            all.to_mut().services.push(service.clone());
-        }
-    }
-    all
-}
-
-/// The active section of one kind, with its records: the published one if it is valid, otherwise the last valid one.
+/// The active section of one kind, converted: the published one if it is valid, otherwise the last valid one.
 /// `None` if the host does not publish this kind.
-fn active_section<S: Section>(
+fn active_section<S: Section, T>(
     published: &PublishedHost,
     last: Option<Bytes>,
     reject: &mut impl FnMut(SectionKind, RejectReason),
-    name_records: impl Fn(&S) -> Result<RecordsByName, RejectReason>,
-) -> Option<(Bytes, RecordsByName)> {
+    convert: impl Fn(S) -> Result<T, RejectReason>,
+) -> Option<(Bytes, T)> {
     let kind = S::kind();
     let bytes = published.sections.get(&kind)?;
-    let name_records = |bytes: &Bytes| name_records(&S::decode(bytes).map_err(RejectReason::Section)?);
-    match name_records(bytes) {
-        Ok(name_records) => Some((bytes.clone(), name_records)),
+    let convert = |bytes: &Bytes| convert(S::decode(bytes).map_err(RejectReason::Section)?);
+    match convert(bytes) {
+        Ok(converted) => Some((bytes.clone(), converted)),
         Err(reason) => {
             reject(kind, reason);
             let last = last?;
-            let name_records = name_records(&last).expect("the section was valid before, with the same settings");
-            Some((last, name_records))
+            let converted = convert(&last).expect("the section was valid before, with the same settings");
+            Some((last, converted))
         }
     }
 }

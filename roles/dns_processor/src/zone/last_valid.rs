@@ -23,7 +23,7 @@ impl LastValidSections {
     pub(super) fn to_host_entry(&self, settings: &ZoneSettings) -> HostEntry {
         let sections = self.sections.iter().map(|section| (section.kind.clone(), section.body.clone())).collect();
         let host = PublishedHost { name: self.name.clone(), joined: 0, seq: Seq(0), sections, readiness: Readiness::Down };
-        HostEntry::new(settings, NodeId::NONE, host, &[], None).0
+        HostEntry::new(settings, NodeId::NONE, host, Vec::new(), None).0
     }
 }
 

@@ -5,8 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, Readiness, RecordData, Service, ServiceSection, dns_names};
-use hivemind_sections::{InstanceList, name_of_address};
+use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, dns_names};
 use hivemind_types::ids::{NodeId, NodeName};
 
 use super::input::NameServer;
@@ -47,7 +46,7 @@ pub(crate) fn into_name_records(records: RecordsByName) -> Vec<NameRecords> {
     records.into_iter().map(|((key, source), records)| NameRecords { key, source, records: records.into() }).collect()
 }
 
-fn address_record(ttl: u32, address: IpAddr) -> Record {
+pub(super) fn address_record(ttl: u32, address: IpAddr) -> Record {
     match address {
         IpAddr::V4(v4) => Record::new(Rtype::A, ttl, v4.octets()),
         IpAddr::V6(v6) => Record::new(Rtype::AAAA, ttl, v6.octets()),
@@ -60,7 +59,7 @@ pub(crate) fn node_name(settings: &ZoneSettings, name: &NodeName) -> DnsName {
 }
 
 /// The name of a host outside the cluster: `<its address in hexadecimal>.addr.<cluster zone>`.
-fn outside_name(settings: &ZoneSettings, name: &NodeName) -> DnsName {
+pub(super) fn outside_name(settings: &ZoneSettings, name: &NodeName) -> DnsName {
     name_below(settings, &["addr", name.as_str()]).expect("a name is a label, and the cluster's zone leaves room for it")
 }
 
@@ -104,49 +103,6 @@ pub(crate) fn host_records(settings: &ZoneSettings, name: &DnsName, section: &Ho
     records
 }
 
-/// The records of the services of a host, which have the addresses of the host.
-pub(crate) fn service_records(
-    settings: &ZoneSettings,
-    name: &DnsName,
-    addresses: &HostSection,
-    section: &ServiceSection,
-) -> Result<RecordsByName, RejectReason> {
-    let used = section.services.iter().filter(|service| Readiness::Ready.of_service(service).is_some());
-    let (failing, passing): (Vec<&Service>, Vec<&Service>) = used.partition(|service| service.is_failing());
-    let mut records = records_of_services(settings, name, addresses, &passing, RecordSource::Service)?;
-    for ((key, source), failing) in records_of_services(settings, name, addresses, &failing, RecordSource::FailingService)? {
-        // Another port of the service passes its check.
-        if !records.contains_key(&(key.clone(), RecordSource::Service)) {
-            records.insert((key, source), failing);
-        }
-    }
-    Ok(records)
-}
-
-/// Adds the records of the instances with an id. One with an address of its own has a target like a host outside the cluster.
-pub(crate) fn add_instances(
-    settings: &ZoneSettings,
-    host: &NodeName,
-    of_host: &HostSection,
-    list: &InstanceList,
-    records: &mut RecordsByName,
-) {
-    for (_, instance, service) in list.services().filter(|(.., service)| Readiness::Ready.of_service(service).is_some()) {
-        let own = HostSection { addresses: instance.addresses(host, &of_host.addresses) };
-        let target = match own.addresses.first() {
-            _ if instance.address.is_empty() || (own == *of_host && !own.addresses.is_empty()) => Ok(node_name(settings, host)),
-            Some(address) => {
-                let name = outside_name(settings, &name_of_address(*address));
-                records.insert((name.key(), RecordSource::Service), vec![address_record(settings.ttl, *address)]);
-                Ok(name)
-            }
-            None => parse_name(&instance.address),
-        };
-        let found = target.and_then(|target| records_of_services(settings, &target, &own, &[&service], RecordSource::Service));
-        found.into_iter().flatten().for_each(|(key, more)| records.entry(key).or_default().extend(more));
-    }
-}
-
 /// Copies the names of the cluster's zone to its [mirrors](ZoneSettings::mirrors). The targets of SRV records are in the mirror too.
 pub(crate) fn add_mirrors(settings: &ZoneSettings, records: &mut RecordsByName) {
     let mut copies = RecordsByName::new();
@@ -165,39 +121,6 @@ pub(crate) fn add_mirrors(settings: &ZoneSettings, records: &mut RecordsByName) 
         );
     }
     records.extend(copies);
-}
-
-fn records_of_services(
-    settings: &ZoneSettings,
-    target: &DnsName,
-    addresses: &HostSection,
-    services: &[&Service],
-    source: RecordSource,
-) -> Result<RecordsByName, RejectReason> {
-    let addresses: Vec<Record> = addresses.addresses.iter().map(|address| address_record(settings.ttl, *address)).collect();
-    let mut records = RecordsByName::new();
-    for service in services {
-        let srv = Record::srv(settings.ttl, 1, service.weight, service.port, target);
-        let plain = name_below(settings, &["service", &service.name]).map_err(|error| invalid_name(&service.name, error))?;
-        let underscored = format!("_{}", service.name);
-        for tag in &service.tags {
-            let tagged = plain.child(tag).map_err(|error| invalid_name(tag, error))?;
-            add_service((tagged.key(), source), &addresses, &srv, &mut records);
-            let srv_name =
-                name_below(settings, &["service", &format!("_{tag}"), &underscored]).map_err(|error| invalid_name(tag, error))?;
-            records.entry((srv_name.key(), source)).or_default().push(srv.clone());
-        }
-        add_service((plain.key(), source), &addresses, &srv, &mut records);
-        let srv_name = name_below(settings, &["service", "_tcp", &underscored]).map_err(|error| invalid_name(&service.name, error))?;
-        records.entry((srv_name.key(), source)).or_default().push(srv);
-    }
-    Ok(records)
-}
-
-/// Adds the SRV record of a service, and its addresses unless the name has them from another port of the service.
-fn add_service(key: (NameKey, RecordSource), addresses: &[Record], srv: &Record, records: &mut RecordsByName) {
-    let records = records.entry(key).or_insert_with(|| addresses.to_vec());
-    records.push(srv.clone());
 }
 
 /// The records in the `dns` section of a host.

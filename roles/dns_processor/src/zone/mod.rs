@@ -13,6 +13,7 @@ mod name_entry;
 mod rejected_data;
 mod reverse_names;
 mod rrset;
+mod service_records;
 mod settings;
 
 use std::collections::BTreeSet;

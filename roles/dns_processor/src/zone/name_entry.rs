@@ -44,12 +44,13 @@ impl NameEntry {
             *self = NameEntry::default();
             return;
         };
-        let (cname, winner) = (first.cname(), first.contributor.node);
+        let cname = exclusive_cname(first);
+        let winner = first.contributor.node;
         // A name with the addresses or the PTR record of hosts belongs to these hosts.
         let hosts = self.contributions.iter().map(|other| other.contributor).take_while(|other| other.source == RecordSource::Host);
         let owners: BTreeSet<NodeId> = hosts.map(|host| host.node).collect();
         let has_conflict =
-            |other: &&Contribution| other.cname() != cname || !(owners.is_empty() || owners.contains(&other.contributor.node));
+            |other: &&Contribution| exclusive_cname(other) != cname || !(owners.is_empty() || owners.contains(&other.contributor.node));
         let conflicts = match self.contributions.has_cname() || !owners.is_empty() {
             true => self.contributions.iter().filter(has_conflict).map(|other| (other.contributor.node, winner)).collect(),
             false => Box::default(),
@@ -64,9 +65,13 @@ impl NameEntry {
                 active().take_while(|other| !other.is_instance()).filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
             (rtype, with_type.map(|other| other.readiness).min())
         });
-        let is_used = |contribution: &Contribution, rtype| {
+        let alias = if self.contributions.has_cname() { alias_of_service(active()) } else { None };
+        let is_used = |contribution: &Contribution, record: &Record| {
+            if record.rtype == Rtype::CNAME && contribution.is_instance() {
+                return alias == Some(&record.data[..]);
+            }
             !owners.is_empty()
-                || best_addresses.iter().all(|(of, best)| *of != rtype || best.is_none_or(|best| contribution.readiness == best))
+                || best_addresses.iter().all(|(of, best)| *of != record.rtype || best.is_none_or(|best| contribution.readiness == best))
         };
         let builders = collect_records(active(), self.contributions.types(), is_used);
         self.oversized = builders.iter().any(RrSetBuilder::is_full);
@@ -100,11 +105,28 @@ impl NameEntry {
     }
 }
 
+/// A CNAME that no other record may stand beside. That of a service instance only takes the place of its addresses.
+fn exclusive_cname(contribution: &Contribution) -> Option<&[u8]> {
+    contribution.cname().filter(|_| !contribution.is_instance())
+}
+
+/// An answer has addresses or one CNAME (RFC 2181 section 10.1). So a service is an alias only if none of its instances has an IP address.
+fn alias_of_service<'c>(instances: impl Iterator<Item = &'c Contribution>) -> Option<&'c [u8]> {
+    let mut alias = None;
+    for instance in instances {
+        if [Rtype::A, Rtype::AAAA].into_iter().any(|rtype| TypeSet::of_type(rtype).is_subset_of(instance.types)) {
+            return None;
+        }
+        alias = alias.or(instance.cname());
+    }
+    alias
+}
+
 /// Groups records by type. `types` contains all types that occur, so that this can stop when every set is full.
 fn collect_records<'c>(
     contributions: impl Iterator<Item = &'c Contribution>,
     types: TypeSet,
-    is_used: impl Fn(&Contribution, Rtype) -> bool,
+    is_used: impl Fn(&Contribution, &Record) -> bool,
 ) -> Vec<RrSetBuilder<'c>> {
     let mut record_sets: Vec<RrSetBuilder<'c>> = Vec::new();
     let mut full_types = TypeSet::default();
@@ -115,7 +137,7 @@ fn collect_records<'c>(
         if contribution.types.is_subset_of(full_types) {
             continue;
         }
-        for record in contribution.records.iter().filter(|record| is_used(contribution, record.rtype)) {
+        for record in contribution.records.iter().filter(|record| is_used(contribution, record)) {
             let at = record_sets.iter().position(|set| set.rtype() == record.rtype).unwrap_or_else(|| {
                 record_sets.push(RrSetBuilder::new(record.rtype));
                 record_sets.len() - 1

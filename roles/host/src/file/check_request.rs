@@ -1,9 +1,6 @@
-//! The request of an HTTP check: its path, `check_method` and `check_headers`.
-//!
-//! [`HttpTarget`](super::HttpTarget) was released with all its fields, so its `path` holds the whole request as text.
+//! The options of an HTTP check.
 
-use std::fmt;
-
+use hivemind_sections::catalog::UrlProbe;
 use toml::de::DeValue;
 
 use super::error::FileProblem;
@@ -18,47 +15,27 @@ const MAX_HEADER_BYTES: usize = 4096;
 /// Headers that only the daemon can set, because they say where the request ends.
 const FRAMING_HEADERS: [&str; 2] = ["content-length", "transfer-encoding"];
 
-/// What a check sends.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct CheckRequest<'a> {
-    /// The path and query.
-    pub(crate) path: &'a str,
-    pub(crate) method: &'a str,
-    /// Names and values.
-    pub(crate) headers: Vec<(&'a str, &'a str)>,
+/// Maximum size of `check_body`, in bytes.
+const MAX_BODY: usize = 1024;
+
+/// Whether the method is known, and each header is one that a host file can have.
+#[cfg(feature = "io")]
+pub(crate) fn is_valid(probe: &UrlProbe) -> bool {
+    let is_header = |(name, value): (&String, &String)| is_name(name) && !is_framing(name) && is_value(name, value);
+    METHODS.contains(&probe.method()) && probe.headers.len() <= MAX_HEADERS && probe.headers.iter().all(is_header)
 }
 
-impl<'a> CheckRequest<'a> {
-    /// Whether the method is known, and each header is one that a host file can have.
-    #[cfg(feature = "io")]
-    pub(crate) fn is_valid(&self) -> bool {
-        let is_header = |(name, value): &(&str, &str)| is_name(name) && !is_framing(name) && is_value(name, value);
-        METHODS.contains(&self.method) && self.headers.len() <= MAX_HEADERS && self.headers.iter().all(is_header)
-    }
-
-    /// The reverse of `to_string`.
-    pub(crate) fn parse(text: &'a str) -> Self {
-        let mut lines = text.split('\n');
-        let (path, method) = (lines.next().unwrap_or_default(), lines.next().unwrap_or(METHODS[0]));
-        CheckRequest { path, method, headers: lines.filter_map(|line| line.split_once(':')).collect() }
-    }
-}
-
-impl fmt::Display for CheckRequest<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == CheckRequest::parse(self.path) {
-            return f.write_str(self.path);
-        }
-        write!(f, "{}\n{}", self.path, self.method)?;
-        self.headers.iter().try_for_each(|(name, value)| write!(f, "\n{name}:{value}"))
-    }
-}
-
-/// Reads the request for this path. Invalid parts are errors, and are left out.
-pub(super) fn read<'a>(table: &TableReader<'a>, path: &'a str, errors: &mut ErrorList) -> CheckRequest<'a> {
-    let method = table.optional("check_method").and_then(|field| read_method(&field, errors)).unwrap_or(METHODS[0]);
+/// Reads the options, as a probe without a URL. Invalid ones are errors, and are left out.
+pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> UrlProbe {
+    let mut probe = UrlProbe::default();
+    probe.method = table.optional("check_method").and_then(|field| read_method(&field, errors)).map(str::to_owned);
     let headers = table.optional("check_headers").map(|field| read_headers(&field, errors)).unwrap_or_default();
-    CheckRequest { path, method, headers }
+    probe.headers = headers.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    probe.body = table.optional("check_body").and_then(|field| field.text(MAX_BODY, "`check_body = \"ready\"`", errors));
+    if probe.method() == "HEAD" && probe.body.is_some() {
+        table.error("check_body", FileProblem::WrongKindOfCheck { expected: "methods whose answers have a body" }, errors);
+    }
+    probe
 }
 
 fn is_name(name: &str) -> bool {

@@ -2,22 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_sections::{DnsRecord, RecordData, Service, dns_names};
+use hivemind_sections::{DnsRecord, RecordData, dns_names};
 use hivemind_types::ids::NodeName;
 
 use super::error::FileProblem;
 use super::rules::HostFileRules;
-
-/// The DNS names that a service creates in the cluster's zone.
-pub(crate) fn service_names(service: &Service, rules: &HostFileRules) -> Vec<String> {
-    let (name, zone) = (&service.name, rules.cluster_zone());
-    let mut names = vec![format!("{name}.service.{zone}"), format!("_{name}._tcp.service.{zone}")];
-    for tag in &service.tags {
-        names.push(format!("{tag}.{name}.service.{zone}"));
-        names.push(format!("_{name}._{tag}.service.{zone}"));
-    }
-    names
-}
 
 /// Checks that a created name does not exceed the maximum length of a DNS name.
 pub(crate) fn check_length(name: &str) -> Result<(), FileProblem> {

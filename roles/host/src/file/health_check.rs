@@ -3,16 +3,20 @@
 use std::time::Duration;
 
 use hivemind_sections::ShownUrl;
+use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe, ServiceEntry, UrlProbe};
+use hivemind_sections::limits::MAX_CHECKS;
 use toml::de::DeValue;
 
 use super::check_request;
+use super::check_url::{CheckUrl, Scheme};
 use super::error::FileProblem;
 use super::error_list::ErrorList;
 use super::table_reader::{Field, TableReader};
 
 /// The keys of a service that belong to its health check.
-pub(crate) const KEYS: [&str; 10] = [
+pub(crate) const KEYS: [&str; 11] = [
     "check",
+    "checks",
     "check_ttl",
     "check_interval",
     "check_timeout",
@@ -25,180 +29,106 @@ pub(crate) const KEYS: [&str; 10] = [
 ];
 const EXAMPLE: &str = "`check = \"http://127.0.0.1:8080/health\"`";
 const COMMAND_EXAMPLE: &str = "`check = [\"/usr/local/bin/check-web\", \"8080\"]`";
-/// Maximum size of `check_body` and of an argument of a program, in bytes.
+const LIST_EXAMPLE: &str = "`checks = [\"tcp://127.0.0.1:8080\", \"30 s\"]`";
+const TTL_EXAMPLE: &str = "`check_ttl = \"30 s\"`";
+/// The time between two probes, unless the service has another.
+pub(super) const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
+/// Maximum size of an argument of a program, in bytes.
 const MAX_TEXT: usize = 1024;
 /// Maximum number of arguments of a program, with its path.
 const MAX_ARGUMENTS: usize = 32;
 
-/// A health check of a service.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
-pub struct HealthCheck {
-    /// The name of the service.
-    pub service: String,
-    /// The port of the service.
-    pub port: u16,
-    /// What is checked.
-    pub target: CheckTarget,
-    /// The time between two checks.
-    pub interval: Duration,
-    /// A check without an answer fails after this time.
-    pub timeout: Duration,
-    /// The service is failing after this number of failures in a row.
-    pub failures: u32,
-    /// The service is no longer failing after this number of successes in a row.
-    pub successes: u32,
-}
-
-/// What a health check does.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
-pub enum CheckTarget {
-    /// The answer to a request has a status from 200 to 399, and contains the expected text. Status 429 is a warning.
-    Http(HttpTarget),
-    /// The connection is accepted.
-    Tcp {
-        /// `host:port`.
-        address: String,
-    },
-    /// The program exits with status 0, or 1 for a warning.
-    Program {
-        /// The absolute path of the program, and its arguments.
-        command: Vec<String>,
-    },
-    /// The service reports itself. It is failing if it does not for this time.
-    Report {
-        /// The longest time between two reports.
-        ttl: Duration,
-    },
-}
-
-/// The URL that a health check requests, and the answer that it expects.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
-pub struct HttpTarget {
-    /// How the server proves its identity. `None` for `http://`.
-    pub tls: Option<Verification>,
-    /// `host:port`.
-    pub address: String,
-    /// The path and query. With `check_method` or `check_headers`, further lines follow: the method, and one for each header.
-    pub path: String,
-    /// A text that the body of the answer must contain.
-    pub body: Option<String>,
-}
-
-/// How a health check verifies the certificate of an `https://` server.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
-pub enum Verification {
-    /// The certificate must be valid for the host in the URL, and signed by a certificate authority that the system trusts.
-    SystemRoots,
-    /// Any certificate is accepted.
-    Off,
-}
-
-impl CheckTarget {
-    pub(crate) fn parse(url: &str) -> Option<Self> {
-        if !url.chars().all(|char| char.is_ascii_graphic()) {
-            return None;
+/// Reads the checks of a service. Invalid ones are errors, and are left out.
+pub(super) fn read(table: &TableReader<'_>, service: &ServiceEntry, errors: &mut ErrorList) -> Vec<(CheckKey, CheckSpec)> {
+    if KEYS.iter().all(|key| table.optional(key).is_none()) {
+        return Vec::new();
+    }
+    let common = read_common(table, service, errors);
+    if let Some(field) = table.optional("check_ttl") {
+        let others = KEYS.into_iter().filter(|key| *key != "check_ttl");
+        refuse(table, others, "a check that the daemon runs, not with `check_ttl`", errors);
+        return Vec::from_iter(read_ttl(&field, 86_400, &common, errors).map(|check| (CheckKey::only(service.key()), check)));
+    }
+    let checks: Vec<Option<(CheckKey, CheckSpec)>> = match table.optional("checks") {
+        Some(list) => {
+            refuse(table, ["check"], "a service that has no list `checks`", errors);
+            let fields = list.entries(MAX_CHECKS, LIST_EXAMPLE, errors);
+            let numbered = |(number, field)| Some((CheckKey::numbered(service.key(), number), read_listed(&field, &common, errors)?));
+            (1..).zip(fields).map(numbered).collect()
         }
-        let url = hivemind_sections::Url::parse(url)?;
-        let is_ipv6 = url.host().parse::<std::net::Ipv6Addr>().is_ok();
-        let is_name = url.written_host().chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
-        if !(is_ipv6 || is_name) || url.credentials().is_some() {
-            return None;
+        None => {
+            let check = table.required("check", EXAMPLE, errors).and_then(|field| read_probe(&field, &common, errors));
+            vec![check.map(|check| (CheckKey::only(service.key()), check))]
         }
-        let Ok(Some(port @ 1..)) = url.port() else { return None };
-        let address = format!("{}:{port}", url.written_host());
-        let tls = match url.scheme()? {
-            "tcp" if url.rest().is_empty() => return Some(CheckTarget::Tcp { address }),
-            "http" => None,
-            "https" => Some(Verification::SystemRoots),
-            _ => return None,
-        };
-        Some(CheckTarget::Http(HttpTarget { tls, address, path: url.request_target(), body: None }))
+    };
+    // The options of an invalid check would cause further errors.
+    let Some(mut checks) = checks.into_iter().collect::<Option<Vec<_>>>() else { return Vec::new() };
+    add_http_options(table, &mut checks, errors);
+    checks
+}
+
+/// What all checks of a service share. An invalid value counts as its default.
+fn read_common(table: &TableReader<'_>, service: &ServiceEntry, errors: &mut ErrorList) -> CheckSpec {
+    let mut check = CheckSpec::default();
+    check.name = CheckSpec::default_name(&service.name);
+    let mut time = |key, example, max| table.optional(key)?.duration(1..=max, example, out_of_range(max), errors);
+    check.interval = time("check_interval", "`check_interval = \"5 s\"`", 3600).unwrap_or(DEFAULT_INTERVAL);
+    check.timeout = time("check_timeout", "`check_timeout = \"2 s\"`", 60).unwrap_or(Duration::from_secs(2));
+    let mut count = |key, example| table.optional(key)?.integer(1..=100, example, out_of_range(100), errors);
+    check.failures = count("check_failures", "`check_failures = 2`").unwrap_or(2);
+    check.successes = count("check_successes", "`check_successes = 1`").unwrap_or(1);
+    check
+}
+
+fn out_of_range(max: u32) -> impl FnOnce(String) -> FileProblem {
+    move |number| FileProblem::OutOfRange { number, min: 1, max }
+}
+
+/// Adds an error for each of these keys that the table has.
+fn refuse(table: &TableReader<'_>, keys: impl IntoIterator<Item = &'static str>, expected: &'static str, errors: &mut ErrorList) {
+    for field in keys.into_iter().filter_map(|key| table.optional(key)) {
+        field.error(FileProblem::WrongKindOfCheck { expected }, errors);
     }
 }
 
-/// Reads the check of the service `service` on `port`. `None` if it has none, or an invalid one.
-pub(super) fn read(table: &TableReader<'_>, service: &str, port: u16, errors: &mut ErrorList) -> Option<HealthCheck> {
-    if KEYS.iter().all(|key| table.optional(key).is_none()) {
+/// An entry of `checks` is a value of `check`, or of `check_ttl`.
+fn read_listed(field: &Field<'_>, common: &CheckSpec, errors: &mut ErrorList) -> Option<CheckSpec> {
+    let is_time = match field.value {
+        DeValue::String(text) => text.starts_with(|char: char| char.is_ascii_digit()) && !text.contains(':'),
+        value => value.is_integer(),
+    };
+    if is_time { read_ttl(field, 99_999, common, errors) } else { read_probe(field, common, errors) }
+}
+
+fn read_ttl(field: &Field<'_>, max_seconds: u32, common: &CheckSpec, errors: &mut ErrorList) -> Option<CheckSpec> {
+    let mut check = common.clone();
+    check.probe = Probe::Report;
+    check.interval = field.duration(1..=max_seconds, TTL_EXAMPLE, out_of_range(max_seconds), errors)?;
+    Some(check)
+}
+
+fn read_probe(field: &Field<'_>, common: &CheckSpec, errors: &mut ErrorList) -> Option<CheckSpec> {
+    let mut check = common.clone();
+    check.probe = match field.value {
+        DeValue::Array(_) => Probe::Program(read_command(field, errors)?),
+        _ => Probe::Url(read_url(field, errors)?),
+    };
+    Some(check)
+}
+
+fn read_url(field: &Field<'_>, errors: &mut ErrorList) -> Option<UrlProbe> {
+    let url = field.string(EXAMPLE, errors)?;
+    if CheckUrl::parse(url).is_none() {
+        field.error(FileProblem::InvalidCheck { url: ShownUrl::new(url).to_string().chars().take(100).collect() }, errors);
         return None;
     }
-    let out_of_range = |max| move |number| FileProblem::OutOfRange { number, min: 1, max };
-    let mut time = |key: &str, example: &'static str, max: u32, default: u64| match table.optional(key) {
-        Some(field) => field.duration(1..=max, example, out_of_range(max), errors),
-        None => Some(Duration::from_secs(default)),
-    };
-    let interval = time("check_interval", "`check_interval = \"5 s\"`", 3600, 5);
-    let timeout = time("check_timeout", "`check_timeout = \"2 s\"`", 60, 2);
-    let ttl = time("check_ttl", "`check_ttl = \"30 s\"`", 86_400, 0);
-    let mut count = |key: &str, example: &'static str, default: u32| match table.optional(key) {
-        Some(field) => field.integer(1..=100, example, out_of_range(100), errors),
-        None => Some(default),
-    };
-    let failures = count("check_failures", "`check_failures = 2`", 2);
-    let successes = count("check_successes", "`check_successes = 1`", 1);
-    let target = match table.optional("check_ttl") {
-        Some(_) => {
-            for field in KEYS.iter().filter(|key| **key != "check_ttl").filter_map(|key| table.optional(key)) {
-                field.error(FileProblem::WrongKindOfCheck { expected: "a check that the daemon runs, not with `check_ttl`" }, errors);
-            }
-            ttl.map(|ttl| CheckTarget::Report { ttl })
-        }
-        None => read_target(table, errors),
-    };
-    let (interval, timeout) = (interval?, timeout?);
-    Some(HealthCheck { service: service.to_owned(), port, target: target?, interval, timeout, failures: failures?, successes: successes? })
-}
-
-fn read_target(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<CheckTarget> {
-    let body = table.optional("check_body").and_then(|field| read_body(&field, errors));
-    let verify = table.optional("check_verify").and_then(|field| Some((field.boolean("`check_verify = false`", errors)?, field)));
-    let field = table.required("check", EXAMPLE, errors)?;
-    let mut target = match field.value {
-        DeValue::Array(_) => CheckTarget::Program { command: read_command(&field, errors)? },
-        _ => {
-            let url = field.string(EXAMPLE, errors)?;
-            let invalid =
-                || field.error(FileProblem::InvalidCheck { url: ShownUrl::new(url).to_string().chars().take(100).collect() }, errors);
-            CheckTarget::parse(url).ok_or_else(invalid).ok()?
-        }
-    };
-    if let CheckTarget::Http(http) = &mut target {
-        let request = check_request::read(table, &http.path, errors);
-        if request.method == "HEAD" && body.is_some() {
-            table.error("check_body", FileProblem::WrongKindOfCheck { expected: "methods whose answers have a body" }, errors);
-        }
-        (http.path, http.body) = (request.to_string(), body);
-    } else {
-        for field in ["check_body", "check_method", "check_headers"].into_iter().filter_map(|key| table.optional(key)) {
-            field.error(FileProblem::WrongKindOfCheck { expected: "`http://` and `https://` checks" }, errors);
-        }
-    }
-    if let Some((verify, field)) = verify {
-        match &mut target {
-            CheckTarget::Http(HttpTarget { tls: Some(verification), .. }) if !verify => *verification = Verification::Off,
-            CheckTarget::Http(HttpTarget { tls: Some(_), .. }) => {}
-            CheckTarget::Http(_) | CheckTarget::Tcp { .. } | CheckTarget::Program { .. } | CheckTarget::Report { .. } => {
-                field.error(FileProblem::WrongKindOfCheck { expected: "`https://` checks" }, errors);
-            }
-        }
-    }
-    Some(target)
+    Some(UrlProbe::new(url.to_owned()))
 }
 
 fn read_command(field: &Field<'_>, errors: &mut ErrorList) -> Option<Vec<String>> {
     let errors_before = errors.len();
     let entries = field.entries(MAX_ARGUMENTS, COMMAND_EXAMPLE, errors);
-    let mut command = Vec::new();
-    for entry in &entries {
-        let Some(text) = entry.string(COMMAND_EXAMPLE, errors) else { continue };
-        if text.len() > MAX_TEXT {
-            entry.error(FileProblem::TextTooLong { size: text.len(), max: MAX_TEXT }, errors);
-        }
-        command.push(text.to_owned());
-    }
+    let command: Vec<String> = entries.iter().filter_map(|entry| entry.text(MAX_TEXT, COMMAND_EXAMPLE, errors)).collect();
     let is_path = command.first().is_some_and(|program| program.starts_with('/'));
     if errors.len() == errors_before && (!is_path || command.iter().any(|text| text.contains('\0'))) {
         field.error(FileProblem::InvalidCommand, errors);
@@ -206,11 +136,28 @@ fn read_command(field: &Field<'_>, errors: &mut ErrorList) -> Option<Vec<String>
     (errors.len() == errors_before).then_some(command)
 }
 
-fn read_body(field: &Field<'_>, errors: &mut ErrorList) -> Option<String> {
-    let text = field.string("`check_body = \"ready\"`", errors)?;
-    if text.len() > MAX_TEXT {
-        field.error(FileProblem::TextTooLong { size: text.len(), max: MAX_TEXT }, errors);
-        return None;
+/// Gives the options of HTTP to the checks that can have them. An option that no check can have is an error.
+fn add_http_options(table: &TableReader<'_>, checks: &mut [(CheckKey, CheckSpec)], errors: &mut ErrorList) {
+    let mut probes = Vec::new();
+    for (_, check) in checks {
+        if let Probe::Url(probe) = &mut check.probe
+            && let Some(url) = CheckUrl::parse(&probe.url).filter(|url| url.scheme != Scheme::Tcp)
+        {
+            probes.push((url.scheme, probe));
+        }
     }
-    Some(text.to_owned())
+    let verify = table.optional("check_verify").and_then(|field| field.boolean("`check_verify = false`", errors));
+    if verify.is_some() && probes.iter().all(|(scheme, _)| *scheme != Scheme::Https) {
+        refuse(table, ["check_verify"], "`https://` checks", errors);
+    }
+    if probes.is_empty() {
+        refuse(table, ["check_body", "check_method", "check_headers"], "`http://` and `https://` checks", errors);
+        return;
+    }
+    let mut options = check_request::read(table, errors);
+    options.accepts_any_certificate = verify == Some(false);
+    for (_, probe) in probes {
+        options.url.clone_from(&probe.url);
+        probe.clone_from(&options);
+    }
 }

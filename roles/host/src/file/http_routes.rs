@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_sections::catalog::names;
 use hivemind_sections::limits::{MAX_HEADERS, MAX_ROUTES, MAX_SERVER_NAMES};
 use hivemind_sections::{HttpRoute, SectionError};
 use toml::de::DeValue;
@@ -56,7 +57,7 @@ fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRou
     let parts = [
         names.map(|names| HttpRoute { names, ..valid() }),
         path.map(|path| HttpRoute { path: path.unwrap_or_else(|| "/".to_owned()), ..valid() }),
-        service.map(|service| HttpRoute { service: service.to_ascii_lowercase(), ..valid() }),
+        service.map(|service| HttpRoute { service: service_label(service), ..valid() }),
         certificate.map(|certificate| HttpRoute { certificate, ..valid() }),
         headers.map(|headers| HttpRoute { headers, ..valid() }),
     ];
@@ -72,6 +73,11 @@ fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRou
         certificate: certificate.certificate,
         headers: headers.headers,
     })
+}
+
+/// A text that is hardly the name of a service stays as it is, and is then reported.
+fn service_label(name: &str) -> String {
+    if names::parse_name(name).is_ok() { names::label(name) } else { name.to_ascii_lowercase() }
 }
 
 /// Browsers send names without the final dot, and letter case does not matter.

@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 
 use hivemind_types::text_file;
 
-#[cfg(feature = "io")]
-use hivemind_sections::ServiceSelector;
+use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::limits::{
-    MAX_ADDRESSES, MAX_HEADERS_PER_HOST, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST, MAX_SERVICES, MAX_TAGS_PER_HOST,
+    MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST,
 };
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection, Section, ServiceSection};
+use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
-use hivemind_types::wire::codec::SECTION_LIMIT;
 
 use super::derived_names::{DerivedNames, RecordConflict};
 use super::dns_records::describe;
 use super::error::{FileProblem, HostFileError};
 use super::rules::HostFileRules;
-use super::{EntryOffsets, HostFile, MAX_ERRORS, ParsedHost, parse_host};
+use super::service_definitions::ServiceDefinitions;
+use super::services::repeated_id;
+use super::{EntryOffsets, HostDefinition, HostFile, MAX_ERRORS, ParsedHost, parse_host};
 
 /// The name of the host file in the data folder, which has the services that were registered with `hivemind service`.
 pub const REGISTERED_SERVICES_FILE: &str = "host-services.toml";
@@ -31,6 +31,7 @@ pub(crate) struct ParsedFile {
     /// Needed for the line numbers of later errors.
     text: String,
     host: HostFile,
+    services: ServiceDefinitions,
     offsets: EntryOffsets,
 }
 
@@ -42,7 +43,7 @@ impl ParsedFile {
     pub(crate) fn parse(path: &Path, bytes: &[u8], name: &NodeName, rules: &HostFileRules) -> Result<ParsedFile, Vec<HostFileError>> {
         let ParsedHost { host, offsets, .. } = parse_host(path, bytes, Some(name), rules)?;
         let text = text_file::decode(bytes).expect("a parsed file is text");
-        Ok(ParsedFile { path: path.to_owned(), text: text.into_owned(), host, offsets })
+        Ok(ParsedFile { path: path.to_owned(), text: text.into_owned(), host: host.file, services: host.services, offsets })
     }
 
     fn error(&self, offset: usize, key: String, problem: FileProblem) -> HostFileError {
@@ -57,9 +58,9 @@ impl ParsedFile {
 
     /// `file:line` of a service, if this file defines it.
     #[cfg(feature = "io")]
-    pub(crate) fn location_of(&self, service: &ServiceSelector) -> Option<String> {
-        let mut services = self.host.service.services.iter().zip(&self.offsets.services);
-        services.find(|(one, _)| service.selects(&one.name, one.port)).map(|(_, offset)| self.location(*offset))
+    pub(crate) fn location_of(&self, service: &ServiceKey) -> Option<String> {
+        let mut services = self.services.entries.iter().zip(&self.offsets.services);
+        services.find(|(one, _)| one.key() == *service).map(|(_, offset)| self.location(*offset))
     }
 
     /// `file:line` of a byte offset.
@@ -75,10 +76,10 @@ type RecordOrigin<'a> = (&'a ParsedFile, usize, usize);
 ///
 /// # Errors
 /// All conflicts between the files, by file and line, at most [`MAX_ERRORS`] per file. A conflict is reported for the later file.
-pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRules) -> Result<HostFile, Vec<HostFileError>> {
+pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRules) -> Result<HostDefinition, Vec<HostFileError>> {
     let mut errors = Vec::new();
     let host = merge_addresses(files, &mut errors);
-    let service = merge_services(files, &mut errors);
+    let services = merge_services(files, &mut errors);
     let http = merge_routes(files, &mut errors);
     let (origins, records): (Vec<RecordOrigin<'_>>, Vec<&DnsRecord>) = merge_records(files, &mut errors).into_iter().unzip();
     let derived_names = DerivedNames::new(name, rules);
@@ -99,13 +100,13 @@ pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRule
         errors.push(file.error(offset, format!("dns[{index_in_file}]"), problem));
     }
     let dns = DnsSection { records: records.into_iter().cloned().collect() };
-    check_size("addresses", &host, files.iter().rfind(|file| !file.offsets.addresses.is_empty()), &mut errors);
-    check_size("services", &service, files.iter().rfind(|file| !file.offsets.services.is_empty()), &mut errors);
-    check_size("HTTP routes", &http, files.iter().rfind(|file| !file.offsets.routes.is_empty()), &mut errors);
-    check_size("records", &dns, files.iter().rfind(|file| !file.offsets.records.is_empty()), &mut errors);
+    let host = HostDefinition::new(HostFile { host, http, dns, ..HostFile::empty(name.clone()) }, services);
+    for (key, problem) in host.oversized_parts() {
+        let last_file = files.iter().rfind(|file| file.offsets.has(key));
+        errors.extend(last_file.map(|file| file.error(0, String::new(), problem)));
+    }
     if errors.is_empty() {
-        let checks = files.iter().flat_map(|file| file.host.checks.iter().cloned()).collect();
-        return Ok(HostFile { name: name.clone(), host, service, http, dns, checks });
+        return Ok(host);
     }
     Err(sort_and_limit(errors))
 }
@@ -128,43 +129,40 @@ fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ho
     HostSection { addresses }
 }
 
-fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> ServiceSection {
-    let mut services = Vec::new();
-    let mut seen: BTreeMap<(&str, u16), (&ParsedFile, usize)> = BTreeMap::new();
+fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> ServiceDefinitions {
+    let mut services = ServiceDefinitions::default();
+    let mut seen: BTreeMap<ServiceKey, (&ParsedFile, usize)> = BTreeMap::new();
     let mut tag_count = 0;
+    let error_at =
+        |file: &ParsedFile, index: usize, problem| file.error(file.offsets.services[index], format!("service[{index}]"), problem);
     for file in files {
-        for (index, (service, offset)) in file.host.service.services.iter().zip(&file.offsets.services).enumerate() {
-            let key = format!("service[{index}]");
-            if let Some((first_file, first_offset)) = seen.get(&(service.name.as_str(), service.port)) {
-                let (name, port) = (service.name.clone(), service.port);
-                let error = if first_file.is_registered() {
-                    file.error(*offset, key, FileProblem::AlsoRegistered { service: format!("{name}:{port}") })
+        for (index, service) in file.services.entries.iter().enumerate() {
+            if let Some(&(first_file, first_index)) = seen.get(&service.key()) {
+                let also_registered = FileProblem::AlsoRegistered { service: service.key().to_string() };
+                // The error names the file that a person can edit.
+                errors.push(if first_file.is_registered() {
+                    error_at(file, index, also_registered)
                 } else if file.is_registered() {
-                    // Only the other file can be edited.
-                    let key = first_file.host.service.services.iter().position(|one| (&one.name, one.port) == (&name, port));
-                    let key = key.map(|index| format!("service[{index}]")).unwrap_or_default();
-                    first_file.error(*first_offset, key, FileProblem::AlsoRegistered { service: format!("{name}:{port}") })
+                    error_at(first_file, first_index, also_registered)
                 } else {
-                    let location = first_file.location(*first_offset);
-                    file.error(*offset, key, FileProblem::DuplicateServiceInOtherFile { name, port, location })
-                };
-                errors.push(error);
+                    let location = first_file.location(first_file.offsets.services[first_index]);
+                    let repeated = FileProblem::DuplicateServiceInOtherFile { name: service.name.clone(), port: service.port, location };
+                    error_at(file, index, repeated_id(service).unwrap_or(repeated))
+                });
                 continue;
             }
-            seen.insert((&service.name, service.port), (*file, *offset));
-            if services.len() == MAX_SERVICES {
-                errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what: "services", max: MAX_SERVICES }));
-                return ServiceSection { services };
+            seen.insert(service.key(), (*file, index));
+            tag_count += service.dns_tag_count();
+            let limits = [("services", seen.len(), MAX_INSTANCES), ("tags", tag_count, MAX_DNS_TAGS)];
+            if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
+                errors.push(error_at(file, index, FileProblem::TooManyInHost { what, max }));
+                return services;
             }
-            tag_count += service.tags.len();
-            if tag_count > MAX_TAGS_PER_HOST {
-                errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what: "tags", max: MAX_TAGS_PER_HOST }));
-                return ServiceSection { services };
-            }
-            services.push(service.clone());
+            services.entries.push(service.clone());
         }
+        services.checks.extend_from_slice(&file.services.checks);
     }
-    ServiceSection { services }
+    services
 }
 
 fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpSection {
@@ -213,14 +211,6 @@ fn merge_records<'a>(files: &[&'a ParsedFile], errors: &mut Vec<HostFileError>) 
         }
     }
     records
-}
-
-/// Adds an error for `last_file`, the last one with entries of this kind, if the section is too large to publish.
-fn check_size<S: Section>(what: &'static str, section: &S, last_file: Option<&&ParsedFile>, errors: &mut Vec<HostFileError>) {
-    let size = section.encode().len();
-    if let Some(file) = last_file.filter(|_| size > SECTION_LIMIT) {
-        errors.push(file.error(0, String::new(), FileProblem::SectionTooLarge { what, size, max: SECTION_LIMIT }));
-    }
 }
 
 /// Sorts errors by file and line. If a file has more than [`MAX_ERRORS`], its last one counts the rest.

@@ -4,14 +4,18 @@
 //! errors in the file.
 
 pub(crate) mod check_request;
+pub(crate) mod check_url;
 mod derived_names;
 mod dns_records;
 mod error;
 mod error_list;
 mod health_check;
+mod host_definition;
 mod http_routes;
 mod merge;
+mod released;
 mod rules;
+mod service_definitions;
 mod services;
 mod table_reader;
 
@@ -19,15 +23,15 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
-use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection, dns_names};
+use hivemind_sections::{DnsSection, HostSection, HttpSection, dns_names};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 use hivemind_types::text_file::{self, NotText};
-use hivemind_types::wire::host_config::Section as ConfigSection;
 use toml::de::DeTable;
 
 pub use error::{FileProblem, HostFileError};
-pub use health_check::{CheckTarget, HealthCheck, HttpTarget, Verification};
+pub use host_definition::HostDefinition;
+pub use released::{CheckTarget, HealthCheck, HostFile, HttpTarget, Verification};
 pub use rules::{HostFileRules, ZoneError};
 
 use derived_names::DerivedNames;
@@ -35,51 +39,12 @@ use error_list::ErrorList;
 pub use error_list::MAX_ERRORS;
 pub use merge::REGISTERED_SERVICES_FILE;
 pub(crate) use merge::{ParsedFile, merge};
+#[cfg(feature = "io")]
+pub(crate) use service_definitions::ServiceDefinitions;
 use table_reader::TableReader;
 
-/// Maximum size of a host file, in bytes. The sections of such a file never exceed the limits of a config.
-pub const MAX_FILE: usize = 64 << 10;
-
-/// The content of a valid host file, or of several that describe one host.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
-pub struct HostFile {
-    /// The name of the host.
-    pub name: NodeName,
-    /// The addresses of the host.
-    pub host: HostSection,
-    /// The services that run on the host.
-    pub service: ServiceSection,
-    /// The HTTP requests that reverse proxies send to services.
-    pub http: HttpSection,
-    /// Additional DNS records of the host.
-    pub dns: DnsSection,
-    /// The health checks of the services. They are run on the host, and not published.
-    pub checks: Vec<HealthCheck>,
-}
-
-impl HostFile {
-    /// A host that publishes nothing.
-    pub fn empty(name: NodeName) -> Self {
-        HostFile {
-            name,
-            host: HostSection::default(),
-            service: ServiceSection::default(),
-            http: HttpSection::default(),
-            dns: DnsSection::default(),
-            checks: Vec::new(),
-        }
-    }
-
-    /// The sections to publish. There is always one of each kind: a kind that lost its last entry must reach its subscribers too.
-    pub fn sections(&self) -> Vec<ConfigSection> {
-        vec![encode(&self.dns), encode(&self.host), encode(&self.http), encode(&self.service)]
-    }
-}
-
-fn encode<S: Section>(section: &S) -> ConfigSection {
-    ConfigSection { kind: S::kind(), body: section.encode().into() }
-}
+/// Maximum size of a host file, in bytes.
+pub const MAX_FILE: usize = 512 << 10;
 
 /// Parses a host file. `file` is its path in error messages. The file name without `.toml` is the default host name.
 ///
@@ -87,19 +52,27 @@ fn encode<S: Section>(section: &S) -> ConfigSection {
 /// All errors in the file, in the order of its lines, at most [`MAX_ERRORS`]. If the file is not valid TOML, only the first
 /// syntax error: what follows it cannot be interpreted reliably.
 pub fn parse(file: &Path, bytes: &[u8], rules: &HostFileRules) -> Result<HostFile, Vec<HostFileError>> {
-    parse_host(file, bytes, None, rules).map(|parsed| parsed.host)
+    parse_host(file, bytes, None, rules).map(|parsed| parsed.host.into())
 }
 
-/// Like [`parse`], but the file must describe the host `name`.
+/// Parses the keys `check…` of `entry`, which are the whole TOML text.
 #[cfg(feature = "io")]
-pub(crate) fn parse_for(file: &Path, bytes: &[u8], name: &NodeName, rules: &HostFileRules) -> Result<HostFile, Vec<HostFileError>> {
-    parse_host(file, bytes, Some(name), rules).map(|parsed| parsed.host)
+pub(crate) fn parse_checks(entry: hivemind_sections::catalog::ServiceEntry, text: &str) -> Result<ServiceDefinitions, Vec<HostFileError>> {
+    let mut errors = ErrorList::default();
+    let syntax_error = |error: toml::de::Error| FileProblem::Syntax { message: error.message().to_owned() };
+    let document = DeTable::parse(text).map_err(|error| vec![HostFileError::of_file(Path::new(""), syntax_error(error))])?;
+    let table = TableReader::new(document.get_ref(), 0, String::new(), &health_check::KEYS, &mut errors);
+    let checks = health_check::read(&table, &entry, &mut errors);
+    if !errors.is_empty() {
+        return Err(errors.into_errors(Path::new(""), text));
+    }
+    Ok(ServiceDefinitions { entries: vec![entry], checks })
 }
 
 /// The content of a host file, with the positions that later errors need.
 #[derive(Clone, Debug)]
 pub(crate) struct ParsedHost {
-    pub(crate) host: HostFile,
+    pub(crate) host: HostDefinition,
     /// Line and column of `name`, or the start of the file if it has none.
     pub(crate) name_location: (usize, usize),
     pub(crate) offsets: EntryOffsets,
@@ -112,6 +85,15 @@ pub(crate) struct EntryOffsets {
     pub(crate) services: Vec<usize>,
     pub(crate) routes: Vec<usize>,
     pub(crate) records: Vec<usize>,
+}
+
+impl EntryOffsets {
+    /// Whether the file has entries with this key.
+    fn has(&self, key: &str) -> bool {
+        [("service", &self.services), ("http", &self.routes), ("dns", &self.records)]
+            .iter()
+            .any(|(known, offsets)| *known == key && !offsets.is_empty())
+    }
 }
 
 /// Like [`parse`], but also returns positions. If `expected_name` is given, the file must describe that host.
@@ -167,7 +149,7 @@ fn read_host(
     expected_name: Option<&NodeName>,
     rules: &HostFileRules,
     errors: &mut ErrorList,
-) -> Option<(HostFile, EntryOffsets)> {
+) -> Option<(HostDefinition, EntryOffsets)> {
     let name = read_name(file, table, expected_name, rules, errors);
     let (address_offsets, addresses): (Vec<usize>, Vec<_>) = read_addresses(table, errors).into_iter().unzip();
     let services = services::read(table, rules, errors);
@@ -179,15 +161,14 @@ fn read_host(
     let record_offsets = records.iter().map(|entry| entry.offset).collect();
     let offsets = EntryOffsets { addresses: address_offsets, services: services.offsets, routes: route_offsets, records: record_offsets };
     let records = records.into_iter().map(|entry| entry.record).collect();
-    let service = ServiceSection { services: services.services };
-    let host = HostFile {
-        name,
-        host: HostSection { addresses },
-        service,
-        http: HttpSection { routes },
-        dns: DnsSection { records },
-        checks: services.checks,
-    };
+    let file =
+        HostFile { host: HostSection { addresses }, http: HttpSection { routes }, dns: DnsSection { records }, ..HostFile::empty(name) };
+    let host = HostDefinition::new(file, services.definitions);
+    if errors.is_empty() {
+        for (key, problem) in host.oversized_parts() {
+            table.error(key, problem, errors);
+        }
+    }
     Some((host, offsets))
 }
 

@@ -1,17 +1,24 @@
 //! Reads the `[[service]]` entries of a host file.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
-use hivemind_sections::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST, MAX_TAGS_PER_SERVICE, MAX_WEIGHT};
-use hivemind_sections::{DEFAULT_WEIGHT, Service, WhenAllFail, dns_names};
+use hivemind_sections::catalog::ServiceEntry;
+use hivemind_sections::catalog::names::{self, ServiceNames};
+use hivemind_sections::limits::{MAX_DNS_TAGS, MAX_INSTANCES, MAX_TAGS_PER_SERVICE, MAX_WEIGHT, invalid_address_reason};
+use hivemind_sections::{DEFAULT_WEIGHT, WhenAllFail};
 
-use super::derived_names::{check_length, service_names};
+use super::derived_names::check_length;
 use super::error::FileProblem;
 use super::error_list::ErrorList;
-use super::health_check::{self, HealthCheck};
+use super::health_check;
 use super::rules::HostFileRules;
-use super::table_reader::TableReader;
+use super::service_definitions::ServiceDefinitions;
+use super::table_reader::{Field, TableReader};
 
+/// The keys of a service, apart from those of its checks.
+const KEYS: [&str; 8] = ["name", "port", "id", "address", "tags", "meta", "weight", "when_all_fail"];
+const META_EXAMPLE: &str = "`meta = { version = \"2\" }`";
 const EXAMPLE: &str = "`[[service]]` with `name = \"web\"` and `port = 8080` below it";
 const NAME_EXAMPLE: &str = "`name = \"web\"`";
 const PORT_EXAMPLE: &str = "`port = 8080`";
@@ -23,50 +30,93 @@ const TAGS_EXAMPLE: &str = "`tags = [\"v2\"]`";
 #[derive(Default)]
 pub(crate) struct Services {
     pub(crate) offsets: Vec<usize>,
-    pub(crate) services: Vec<Service>,
-    pub(crate) checks: Vec<HealthCheck>,
+    pub(crate) definitions: ServiceDefinitions,
 }
 
 pub(crate) fn read(table: &TableReader<'_>, rules: &HostFileRules, errors: &mut ErrorList) -> Services {
     let mut read = Services::default();
     let Some(field) = table.optional("service") else { return read };
-    let known = [&["name", "port", "tags", "weight", "when_all_fail"][..], &health_check::KEYS].concat();
+    let known = [&KEYS[..], &health_check::KEYS].concat();
     let mut seen = BTreeSet::new();
     let mut tag_count = 0;
-    for entry in field.entries(MAX_SERVICES, EXAMPLE, errors) {
+    for entry in field.entries(MAX_INSTANCES, EXAMPLE, errors) {
         let Some(table) = entry.table(&known, EXAMPLE, errors) else { continue };
-        let name = read_name(&table, errors);
-        let port = read_port(&table, errors);
-        let tags = read_tags(&table, errors);
-        let weight = read_weight(&table, errors);
-        let when_all_fail = read_when_all_fail(&table, errors);
-        let was_within_limit = tag_count <= MAX_TAGS_PER_HOST;
-        tag_count += tags.len();
-        if was_within_limit && tag_count > MAX_TAGS_PER_HOST {
-            entry.error(FileProblem::TooManyInHost { what: "tags", max: MAX_TAGS_PER_HOST }, errors);
+        let Some(service) = read_service(&table, errors) else { continue };
+        let was_within_limit = tag_count <= MAX_DNS_TAGS;
+        tag_count += service.dns_tag_count();
+        if was_within_limit && tag_count > MAX_DNS_TAGS {
+            entry.error(FileProblem::TooManyInHost { what: "tags", max: MAX_DNS_TAGS }, errors);
         }
-        let (Some(name), Some(port)) = (name, port) else { continue };
-        if !seen.insert((name.clone(), port)) {
-            entry.error(FileProblem::DuplicateService { name, port }, errors);
+        if !seen.insert(service.key()) {
+            entry.error(repeated_id(&service).unwrap_or(FileProblem::DuplicateService { name: service.name, port: service.port }), errors);
             continue;
         }
-        read.checks.extend(health_check::read(&table, &name, port, errors));
-        let service = Service { tags, weight, when_all_fail, ..Service::new(&name, port) };
-        for dns_name in service_names(&service, rules) {
-            if let Err(problem) = check_length(&dns_name) {
+        for dns_name in ServiceNames::new(&service.name, &service.label_tags()).iter() {
+            if let Err(problem) = check_length(&format!("{dns_name}.service.{}", rules.cluster_zone())) {
                 errors.add(table.offset(), table.key("name"), problem);
             }
         }
         read.offsets.push(entry.offset);
-        read.services.push(service);
+        read.definitions.checks.extend(health_check::read(&table, &service, errors));
+        read.definitions.entries.push(service);
     }
     read
 }
 
+/// The problem of a service whose id another one has too. `None` if it has no id.
+pub(super) fn repeated_id(service: &ServiceEntry) -> Option<FileProblem> {
+    Some(unknown_value(service.id.as_ref()?, "an id that no other service of this host has"))
+}
+
+fn unknown_value(found: &str, known: &'static str) -> FileProblem {
+    FileProblem::UnknownValue { found: found.chars().take(64).collect(), known }
+}
+
+/// `None` if its name or port is missing or invalid. The other keys are read anyway, so that one run finds all errors.
+fn read_service(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<ServiceEntry> {
+    let name = read_name(table, errors);
+    let port = read_port(table, errors);
+    let mut service = ServiceEntry::default();
+    service.id = table.optional("id").and_then(|field| read_line(&field, "`id = \"web-1\"`", errors));
+    service.tags = read_tags(table, errors);
+    service.meta = read_meta(table, errors);
+    service.weight = read_weight(table, errors);
+    service.when_all_fail = read_when_all_fail(table, errors);
+    read_address(table, &mut service, errors);
+    service.name = name?;
+    service.port = port?;
+    Some(service)
+}
+
+fn read_line(field: &Field<'_>, example: &'static str, errors: &mut ErrorList) -> Option<String> {
+    let text = field.string(example, errors)?;
+    if text.is_empty() || text.contains(char::is_control) {
+        field.error(unknown_value(text, "a text of one line"), errors);
+        return None;
+    }
+    Some(text.to_owned())
+}
+
+fn read_address(table: &TableReader<'_>, service: &mut ServiceEntry, errors: &mut ErrorList) {
+    let Some(field) = table.optional("address") else { return };
+    let Some(text) = field.string("`address = \"10.0.0.11\"`", errors) else { return };
+    service.address = text.to_owned();
+    match text.parse::<IpAddr>().map(invalid_address_reason) {
+        Ok(Some(what)) => field.error(FileProblem::InvalidAddress { address: text.to_owned(), what }, errors),
+        Err(_) if service.host_name().is_none() => field.error(unknown_value(text, "an IP address or a host name, without a port"), errors),
+        Ok(None) | Err(_) => {}
+    }
+}
+
+fn read_meta(table: &TableReader<'_>, errors: &mut ErrorList) -> BTreeMap<String, String> {
+    let pairs = table.optional("meta").map(|field| field.pairs(META_EXAMPLE, errors)).unwrap_or_default();
+    pairs.into_iter().filter_map(|(name, field)| Some((name, field.string(META_EXAMPLE, errors)?.to_owned()))).collect()
+}
+
 fn read_name(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<String> {
     let field = table.required("name", NAME_EXAMPLE, errors)?;
-    let name = dns_names::parse_label(field.string(NAME_EXAMPLE, errors)?, dns_names::MAX_SERVICE_LABEL);
-    name.map_err(|problem| field.error(problem, errors)).ok().map(String::from)
+    let name = field.string(NAME_EXAMPLE, errors)?;
+    names::parse_name(name).map_err(|problem| field.error(problem, errors)).ok()
 }
 
 fn read_port(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<u16> {
@@ -100,13 +150,18 @@ fn read_when_all_fail(table: &TableReader<'_>, errors: &mut ErrorList) -> WhenAl
 
 fn read_tags(table: &TableReader<'_>, errors: &mut ErrorList) -> Vec<String> {
     let Some(field) = table.optional("tags") else { return Vec::new() };
+    let mut written = BTreeSet::new();
     let mut tags = Vec::new();
     for entry in field.entries(MAX_TAGS_PER_SERVICE, TAGS_EXAMPLE, errors) {
-        let Some(text) = entry.string(TAGS_EXAMPLE, errors) else { continue };
-        match dns_names::parse_label(text, dns_names::MAX_SERVICE_LABEL).map(String::from) {
-            Ok(tag) if tags.contains(&tag) => entry.error(FileProblem::DuplicateTag { tag }, errors),
-            Ok(tag) => tags.push(tag),
-            Err(problem) => entry.error(problem, errors),
+        let Some(text) = read_line(&entry, TAGS_EXAMPLE, errors) else { continue };
+        if !written.insert(text.clone()) {
+            entry.error(FileProblem::DuplicateTag { tag: text }, errors);
+            continue;
+        }
+        // The case of a longer text can matter, as in a rule for a proxy.
+        let tag = names::plain_label(&text).unwrap_or(text);
+        if !tags.contains(&tag) {
+            tags.push(tag);
         }
     }
     tags

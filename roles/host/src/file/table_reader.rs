@@ -106,6 +106,29 @@ impl<'a> Field<'a> {
         Some(text)
     }
 
+    /// The value as a string of at most `max` bytes.
+    pub(crate) fn text(&self, max: usize, example: &'static str, errors: &mut ErrorList) -> Option<String> {
+        let text = self.string(example, errors)?;
+        if text.len() > max {
+            self.error(FileProblem::TextTooLong { size: text.len(), max }, errors);
+            return None;
+        }
+        Some(text.to_owned())
+    }
+
+    /// The names and values of a table with any keys.
+    pub(crate) fn pairs(&self, example: &'static str, errors: &mut ErrorList) -> Vec<(String, Field<'a>)> {
+        let DeValue::Table(table) = self.value else {
+            self.type_error("a table", example, errors);
+            return Vec::new();
+        };
+        let pairs = table.iter().map(|(name, value)| {
+            let field = Field { value: value.get_ref(), offset: value.span().start, key: key_path(&self.key, name.get_ref()) };
+            (name.get_ref().to_string(), field)
+        });
+        pairs.collect()
+    }
+
     /// The value as true or false.
     pub(crate) fn boolean(&self, example: &'static str, errors: &mut ErrorList) -> Option<bool> {
         let DeValue::Boolean(value) = self.value else {

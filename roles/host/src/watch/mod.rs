@@ -9,6 +9,7 @@ mod pending_changes;
 pub(crate) mod scan;
 mod symlinks;
 
+use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -24,7 +25,8 @@ use self::pending_changes::{PendingChanges, SharedPendingChanges};
 use self::scan::{FilesToRead, Scan, Scanner};
 use self::symlinks::Symlinks;
 use crate::file::{FileProblem, HostFileError, HostFileRules};
-use crate::folder_change::FolderChange;
+use crate::file_content::is_host_file;
+use crate::folder_change::{FolderChange, FolderUpdate};
 use crate::host_set::HostSet;
 use crate::merged_files::MergedHost;
 
@@ -67,46 +69,38 @@ pub enum WatchError {
 /// A watched folder. Watching ends when this is dropped or [stopped](Self::stop).
 #[derive(Debug)]
 pub struct FolderWatch {
-    changes: mpsc::Receiver<FolderChange>,
+    changes: mpsc::Receiver<FolderUpdate>,
     inotify_error: watch::Receiver<Option<String>>,
-    calls: HostCaller,
+    /// Changes that arrived during a [`call`](Self::call).
+    received: VecDeque<FolderUpdate>,
+    calls: mpsc::Sender<HostCall>,
     task: JoinHandle<()>,
 }
 
-/// A function that reads or changes the merged host.
-type HostCall = Box<dyn FnOnce(&mut MergedHost) -> FolderChange + Send>;
-
-/// Reads and changes the host that the watching task merges. Cheap to clone.
-#[derive(Clone, Debug)]
-pub(crate) struct HostCaller(mpsc::Sender<HostCall>);
-
-impl HostCaller {
-    /// Calls a function with the host. Its change is reported like one of the folder. Returns `None` if the task has ended.
-    pub(crate) async fn call<T: Send + 'static>(
-        &self,
-        function: impl FnOnce(&mut MergedHost) -> (T, FolderChange) + Send + 'static,
-    ) -> Option<T> {
-        let (response, received) = oneshot::channel();
-        let call = Box::new(move |host: &mut MergedHost| {
-            let (result, change) = function(host);
-            // Fails if the caller no longer waits.
-            let _ = response.send(result);
-            change
-        });
-        self.0.send(call).await.ok()?;
-        received.await.ok()
-    }
+/// A request to the task that merges the files.
+struct HostCall {
+    function: Box<dyn FnOnce(&mut MergedHost) -> FolderUpdate + Send>,
+    /// Dropped when the change is sent.
+    _done: oneshot::Sender<()>,
 }
 
 impl FolderWatch {
     /// Watches a folder in which each file describes one host. Also returns the hosts that are there now.
     /// Must be called in a tokio runtime with time enabled.
     ///
-    /// An invalid file is not an error here: it is reported in [`FolderChange::errors`].
+    /// An invalid file is not an error here: it is reported in [`FolderUpdate::errors`].
     ///
     /// # Errors
     /// The folder cannot be read. Nothing was started.
     pub async fn start(folder: &Path, rules: HostFileRules) -> Result<(FolderWatch, FolderChange), WatchError> {
+        Self::start_updates(folder, rules).await.map(|(watch, first)| (watch, first.convert()))
+    }
+
+    /// Like [`start`](Self::start), with all options of services. Continue with [`next_update`](Self::next_update).
+    ///
+    /// # Errors
+    /// The folder cannot be read. Nothing was started.
+    pub async fn start_updates(folder: &Path, rules: HostFileRules) -> Result<(FolderWatch, FolderUpdate), WatchError> {
         Self::start_with(folder, Hosts::Separate(HostSet::new(rules))).await
     }
 
@@ -115,15 +109,15 @@ impl FolderWatch {
     /// # Errors
     /// The folder cannot be read. Nothing was started.
     pub async fn start_merged(folder: &Path, name: NodeName, rules: HostFileRules) -> Result<(FolderWatch, FolderChange), WatchError> {
-        Self::start_host(folder, MergedHost::new(name, rules)).await
+        Self::start_host(folder, MergedHost::new(name, rules)).await.map(|(watch, first)| (watch, first.convert()))
     }
 
     /// Like [`start_merged`](Self::start_merged), for a host that may have files outside the folder.
-    pub(crate) async fn start_host(folder: &Path, host: MergedHost) -> Result<(FolderWatch, FolderChange), WatchError> {
+    pub(crate) async fn start_host(folder: &Path, host: MergedHost) -> Result<(FolderWatch, FolderUpdate), WatchError> {
         Self::start_with(folder, Hosts::Merged(host)).await
     }
 
-    async fn start_with(folder: &Path, hosts: Hosts) -> Result<(FolderWatch, FolderChange), WatchError> {
+    async fn start_with(folder: &Path, hosts: Hosts) -> Result<(FolderWatch, FolderUpdate), WatchError> {
         let folder_error = |source| WatchError::Folder { folder: folder.to_owned(), source };
         let folder = std::path::absolute(folder).map_err(folder_error)?;
         // One host keeps its last content until the folder exists again.
@@ -148,17 +142,48 @@ impl FolderWatch {
         let (calls_in, calls) = mpsc::channel(CHANGES_CAPACITY);
         // Not supervised here: if it fails, `next` says so, and the role starts a new watch.
         let task = tokio::spawn(run(watched, reader, sender, calls));
-        Ok((FolderWatch { changes, inotify_error, calls: HostCaller(calls_in), task }, first))
+        Ok((FolderWatch { changes, inotify_error, received: VecDeque::new(), calls: calls_in, task }, first))
     }
 
     /// Waits for the next change, which is never empty. Returns `None` only if the watching task failed. Cancel safe.
     pub async fn next(&mut self) -> Option<FolderChange> {
-        self.changes.recv().await
+        self.next_update().await.map(FolderUpdate::convert)
     }
 
-    /// Reads and changes the merged host. If each file describes a host, calls have no effect.
-    pub(crate) fn host_caller(&self) -> HostCaller {
-        self.calls.clone()
+    /// Like [`next`](Self::next), with all options of services.
+    pub async fn next_update(&mut self) -> Option<FolderUpdate> {
+        match self.received.pop_front() {
+            Some(update) => Some(update),
+            None => self.changes.recv().await,
+        }
+    }
+
+    /// The next change, if there is one now.
+    pub(crate) fn ready_update(&mut self) -> Option<FolderUpdate> {
+        self.received.pop_front().or_else(|| self.changes.try_recv().ok())
+    }
+
+    /// Calls a function with the merged host. Its change is [ready](Self::ready_update) when this returns. `None` if the task has ended.
+    pub(crate) async fn call<T: Send + 'static>(
+        &mut self,
+        function: impl FnOnce(&mut MergedHost) -> (T, FolderUpdate) + Send + 'static,
+    ) -> Option<T> {
+        let (response, result) = oneshot::channel();
+        let (done, mut is_done) = oneshot::channel();
+        let function = Box::new(move |host: &mut MergedHost| {
+            let (result, change) = function(host);
+            // Fails if the caller no longer waits.
+            let _ = response.send(result);
+            change
+        });
+        self.calls.send(HostCall { function, _done: done }).await.ok()?;
+        loop {
+            tokio::select! {
+                _ = &mut is_done => return result.await.ok(),
+                // The task takes no call while its queue of changes is full.
+                update = self.changes.recv() => self.received.push_back(update?),
+            }
+        }
     }
 
     /// Why inotify is not available. `None` while it is.
@@ -202,16 +227,17 @@ enum Hosts {
 }
 
 impl Hosts {
-    fn update(&mut self, scan: Scan) -> FolderChange {
+    fn update(&mut self, mut scan: Scan) -> FolderUpdate {
+        scan.read.retain(|path, _| is_host_file(path));
         match self {
-            Hosts::Separate(hosts) => hosts.update(scan.read, &scan.removed),
-            Hosts::Merged(host) => host.update(scan.read, &scan.removed),
+            Hosts::Separate(hosts) => hosts.update_all(scan.read, &scan.removed),
+            Hosts::Merged(host) => host.update_all(scan.read, &scan.removed),
         }
     }
 }
 
 impl HostReader {
-    async fn read(mut self, files: FilesToRead) -> (HostReader, io::Result<FolderChange>) {
+    async fn read(mut self, files: FilesToRead) -> (HostReader, io::Result<FolderUpdate>) {
         let task = spawn_blocking(move || {
             let scan = self.scanner.scan(&files);
             let change = scan.map(|scan| self.hosts.update(scan));
@@ -221,14 +247,14 @@ impl HostReader {
     }
 }
 
-async fn run(mut watched: WatchedFolder, mut reader: HostReader, changes: mpsc::Sender<FolderChange>, mut calls: mpsc::Receiver<HostCall>) {
+async fn run(mut watched: WatchedFolder, mut reader: HostReader, changes: mpsc::Sender<FolderUpdate>, mut calls: mpsc::Receiver<HostCall>) {
     let mut last_scan = Instant::now();
     loop {
         let is_periodic = tokio::select! {
             () = changes.closed() => return,
             Some(call) = calls.recv() => {
                 let Hosts::Merged(host) = &mut reader.hosts else { continue };
-                let change = call(host);
+                let change = (call.function)(host);
                 if !change.is_empty() && changes.send(change).await.is_err() {
                     return;
                 }
@@ -324,7 +350,7 @@ impl WatchedFolder {
     }
 
     /// The change to send, if any. An unreadable folder is not an empty one: its hosts stay.
-    fn change_to_send(&mut self, result: io::Result<FolderChange>) -> Option<FolderChange> {
+    fn change_to_send(&mut self, result: io::Result<FolderUpdate>) -> Option<FolderUpdate> {
         let was_unreadable = std::mem::replace(&mut self.is_unreadable, result.is_err());
         let change = match result {
             Ok(mut change) => {
@@ -334,7 +360,7 @@ impl WatchedFolder {
             Err(_) if was_unreadable => return None,
             Err(error) => {
                 let problem = FileProblem::UnreadableFolder { reason: error.to_string() };
-                FolderChange { errors: vec![HostFileError::of_file(&self.path, problem)], ..FolderChange::default() }
+                FolderUpdate { errors: vec![HostFileError::of_file(&self.path, problem)], ..FolderUpdate::default() }
             }
         };
         (!change.is_empty()).then_some(change)

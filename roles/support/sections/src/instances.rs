@@ -1,7 +1,8 @@
 //! Decides which instances of a service clients should use. All roles that send clients to services share these rules, so that DNS servers,
 //! reverse proxies and programs always agree.
 
-use std::net::{IpAddr, SocketAddr};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
@@ -9,23 +10,28 @@ use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::instance_list::InstanceList;
-use crate::{Readiness, Service, ServiceHost};
+use crate::catalog::{CatalogHost, CatalogInstance, Readiness, names};
 
 /// One instance of a service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[non_exhaustive]
 pub struct ServiceInstance {
-    /// The name of the service.
+    /// The [label](names::label) of the service.
     pub service: String,
     /// The name of the host. For a host outside the cluster: its address in hexadecimal.
     pub host: NodeName,
     /// The address of the instance or the first one of the host, and the port of the service.
     pub address: SocketAddr,
-    /// The tags of the instance.
+    /// The tags of the instance that are DNS labels.
     pub tags: Vec<String>,
     /// The share of requests relative to the other instances.
     pub weight: u16,
+    /// Its id, which is unique on its host.
+    pub id: String,
+    /// All its tags, as they were written.
+    pub all_tags: Vec<String>,
+    /// Any names and values.
+    pub meta: BTreeMap<String, String>,
 }
 
 /// The instances on one host, with their readiness.
@@ -43,7 +49,7 @@ impl ServiceInstances {
     /// The instances on all hosts of a view.
     pub fn new(view: &View) -> Self {
         let mut instances = ServiceInstances::default();
-        ServiceHost::ids(view).for_each(|node| instances.update_host(view, node));
+        CatalogHost::ids(view).for_each(|node| instances.update_host(view, node));
         instances
     }
 
@@ -96,7 +102,8 @@ impl ServiceInstances {
     /// sees each instance of the service once.
     pub fn served_among(&self, service: &str, mut is_usable: impl FnMut(&ServiceInstance) -> bool) -> Vec<&ServiceInstance> {
         let (mut best, mut served) = (Readiness::Down, Vec::new());
-        let hosts = self.services.get(service).into_iter().flat_map(OrdMap::values);
+        let service = names::label(service);
+        let hosts = self.services.get(&service).into_iter().flat_map(OrdMap::values);
         for (readiness, instance) in hosts.flat_map(|instances| instances.iter()) {
             if instance.service != service || !is_usable(instance) || *readiness > best {
                 continue;
@@ -114,19 +121,19 @@ impl ServiceInstances {
 
 /// Empty if the host has no address, or if clients never get its services.
 fn host_instances(view: &View, node: NodeId) -> HostInstances {
-    let instances = || {
-        let host = ServiceHost::of(view, node)?;
-        let (host_readiness, list) = (host.readiness?, InstanceList::on(view, node));
-        let instance = |(service, address): (Service, Option<IpAddr>)| {
-            let readiness = host_readiness.of_service(&service)?;
-            let Service { name, port, tags, weight, .. } = service;
-            let address = SocketAddr::new(address.filter(|_| port != 0)?, port);
-            Some((readiness, ServiceInstance { service: name, host: host.name.clone(), address, tags, weight }))
+    let Some(host) = CatalogHost::of(view, node) else { return HostInstances::default() };
+    let reachable = |CatalogInstance { entry, id, addresses, readiness, .. }| {
+        let instance = ServiceInstance {
+            service: entry.label(),
+            host: host.name.clone(),
+            address: SocketAddr::new(*addresses.first()?, entry.port),
+            tags: entry.label_tags(),
+            weight: entry.valid_weight(),
+            id,
+            all_tags: entry.tags.clone(),
+            meta: entry.meta.clone(),
         };
-        let with_id =
-            list.services().map(|(_, instance, service)| (service, instance.addresses(&host.name, &host.addresses).first().copied()));
-        let others = host.services.into_iter().map(|(service, _)| (service, host.addresses.first().copied()));
-        Some(others.chain(with_id).filter_map(instance).collect())
+        Some((readiness?, instance))
     };
-    instances().unwrap_or_default()
+    host.instances().filter(|instance| instance.entry.port != 0).filter_map(reachable).collect()
 }

@@ -4,23 +4,23 @@
 //! | kind | type | content |
 //! |---|---|---|
 //! | `host` | [`HostSection`] | the addresses of the machine |
-//! | `service` | [`ServiceSection`] and [`InstanceList`] | the services that run on it |
+//! | `service` | [`catalog::HostServices`] | the services that run on it |
 //! | `http` | [`HttpSection`] | the HTTP requests that reverse proxies send to its services |
 //! | `dns` | [`DnsSection`] | additional DNS records |
 //!
-//! A section is a JSON object. Readers ignore unknown fields, and a missing field has its default, so that hosts with a newer or older
+//! A section is a JSON object, unless a host has hundreds of services. Readers ignore unknown fields, and a missing field has its default, so that hosts with a newer or older
 //! version can publish to the same subscribers.
 //!
 //! [`limits`] and [`dns_names`] define what a section may contain. The parser of host files and [`Section::decode`] check it.
 
+pub mod catalog;
 pub mod dns_names;
-mod instance_change;
-mod instance_list;
+mod encoding;
 mod instances;
 pub mod limits;
 mod publishers;
 mod record_text;
-mod service_host;
+mod released;
 mod service_registry;
 mod shown_url;
 pub mod spelling;
@@ -37,15 +37,15 @@ use hivemind_types::wire::member_info::MemberInfo;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-pub use instance_change::{CheckDefinition, InstanceChange, InstanceRequest, InstanceResponse};
-pub use instance_list::{CheckState, Instance, InstanceList};
+pub use catalog::{CheckState, Readiness, Registration, ServiceRequestError, ServiceSelector, ServiceSelectorError, name_of_address};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};
-pub use service_host::{Readiness, RegisteredHost, RegisteredService, Registration, ServiceHost, name_of_address};
-pub use service_registry::{
-    ResponseFuture, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector, ServiceSelectorError,
+pub use released::{
+    CheckDefinition, Instance, InstanceChange, InstanceList, InstanceRequest, InstanceResponse, RegisteredHost, RegisteredService,
+    ServiceChange, ServiceHost, ServiceRequest,
 };
+pub use service_registry::{ResponseFuture, ServiceRegistry};
 pub use shown_url::ShownUrl;
 pub use url::Url;
 
@@ -169,7 +169,7 @@ pub struct HostSection {
     pub addresses: Vec<IpAddr>,
 }
 
-/// The services that run on a host.
+/// The services of a host that have neither an id nor an address. [`catalog::HostServices`] has all, with all their options.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServiceSection {
@@ -392,6 +392,10 @@ impl Section for HostSection {
 
 impl Section for ServiceSection {
     const KIND: &'static str = "service";
+
+    fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
+        catalog::HostServices::decode(bytes).map(|services| ServiceSection::from(&services))
+    }
 
     fn check(&self) -> Result<(), SectionError> {
         self.check_limits()

@@ -14,12 +14,21 @@ use crate::{DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordDa
 
 /// Maximum number of addresses per host.
 pub const MAX_ADDRESSES: usize = 64;
-/// Maximum number of services per host.
+/// Maximum number of instances that a host publishes.
+pub const MAX_INSTANCES: usize = 1024;
+/// Maximum number of checks per host.
+pub const MAX_CHECKS: usize = 2048;
+/// Maximum number of checks that count for all instances of a host.
+pub const MAX_HOST_CHECKS: usize = 512;
+/// Maximum number of tags per host that are in DNS. Each creates names with all addresses of the host, in each DNS server.
+pub const MAX_DNS_TAGS: usize = 8192;
+/// Maximum size of all services of a host as JSON, in bytes. Compressed, they must also fit into a section.
+pub const MAX_SERVICES_TEXT: usize = 2 << 20;
+/// Maximum number of services in a [`ServiceSection`].
 pub const MAX_SERVICES: usize = 256;
 /// Maximum number of tags per service.
 pub const MAX_TAGS_PER_SERVICE: usize = 32;
-/// Maximum number of tags per host, over all its services. Each tag creates names with all addresses of the host. Without
-/// this limit, a section of 128 KiB could use tens of megabytes in each DNS server.
+/// Maximum number of tags in a [`ServiceSection`].
 pub const MAX_TAGS_PER_HOST: usize = 1024;
 /// Maximum size of the output of a health check, in bytes.
 pub const MAX_CHECK_OUTPUT: usize = 200;
@@ -61,6 +70,9 @@ pub enum SectionError {
     /// The host exceeds one of the limits above.
     #[error("{count} {what}; the maximum is {max}")]
     TooMany { what: &'static str, count: usize, max: usize },
+    /// The services of the host need too many bytes.
+    #[error("{what} is too large: it has {size} bytes, and the maximum is {max}")]
+    TooLarge { what: &'static str, size: usize, max: usize },
     /// A name breaks a rule of [`dns_names`].
     #[error(transparent)]
     Name(#[from] DnsNameError),

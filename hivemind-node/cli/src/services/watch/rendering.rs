@@ -11,6 +11,7 @@ use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::registry::EntryName;
 use hivemind_client::later::PROTECTED;
 use hivemind_core::regions::Subject;
+use hivemind_sections::catalog::names;
 use hivemind_template::Template;
 use serde_json::{Map, Value};
 
@@ -97,11 +98,17 @@ fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, Strin
     Ok(Value::Object(values))
 }
 
-/// The instances of a service, or those with a tag. Both are DNS labels, so their case does not matter.
+/// The instances of a service, or those with a tag.
 fn service(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
-    let (name, tag) = (name.to_ascii_lowercase(), tag.map(|tag| Value::from(tag.as_str().map(str::to_ascii_lowercase))));
-    let has_tag = |instance: &Value| tag.as_ref().is_none_or(|tag| instance["tags"].as_array().is_some_and(|tags| tags.contains(tag)));
-    Ok(reader.items(Source::Services, &format!("{name}/"))?.into_iter().filter(has_tag).collect())
+    let instances = reader.items(Source::Services, &format!("{}/", names::label(name)))?;
+    let Some(tag) = tag else { return Ok(instances.into()) };
+    let wanted = tag.as_str().map_or_else(|| tag.to_string(), str::to_owned);
+    let has_tag = |instance: &Value| {
+        // A node with version 0.1.1 sends `all_tags` only for some instances.
+        let tags = instance.get("all_tags").unwrap_or(&instance["tags"]).as_array();
+        tags.into_iter().flatten().filter_map(Value::as_str).any(|tag| names::is_same_tag(tag, &wanted))
+    };
+    Ok(instances.into_iter().filter(has_tag).collect())
 }
 
 /// The configuration of an application.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix};
-use hivemind_api::model::{InstanceDetail, Member, Record, RegisteredHost};
+use hivemind_api::model::{ListedInstance, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::{ServerSentEvent, percent_encoded};
 use serde::Serialize;
@@ -108,10 +108,12 @@ impl Source {
     pub(super) fn parse_event(&self, client: &ApiClient, event: &ServerSentEvent) -> Result<Option<Change>, CliError> {
         Ok(match self {
             Source::Services => {
-                let detail = InstanceDetail { reason: None, ..client.parse_event(event)? };
-                let (instance, id) = (&detail.instance, detail.identity.as_ref().map_or("", |identity| &identity.id));
+                let mut listed: ListedInstance = client.parse_event(event)?;
+                std::sync::Arc::make_mut(&mut listed.detail).reason = None;
+                let instance = &listed.detail.instance;
+                let id = listed.detail.identity.as_ref().map_or("", |identity| &identity.id);
                 let key = format!("{}/{}/{:05}{id}", instance.name, instance.host, instance.port);
-                Some(Change { key, item: Item::of(&detail), is_listed: instance.served })
+                Some(Change { key, item: Item::of(&listed), is_listed: instance.served })
             }
             Source::Members => {
                 let member: Member = client.parse_event(event)?;

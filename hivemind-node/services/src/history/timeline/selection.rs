@@ -3,6 +3,7 @@
 use hivemind_api::model::{Histogram, Timeline, TimelineEntry};
 use hivemind_client::percent_encoded;
 use hivemind_core::time::Timestamp;
+use hivemind_sections::catalog::names;
 
 use super::entry::first_id;
 
@@ -41,7 +42,7 @@ impl Selection {
     pub fn selects(&self, entry: &TimelineEntry) -> bool {
         let is = |wanted: &String, found: Option<&String>| wanted.is_empty() || found == Some(wanted);
         is(&self.host, entry.host.as_ref())
-            && is(&self.service, entry.service.as_ref())
+            && (self.service.is_empty() || entry.service.as_ref().is_some_and(|service| names::is_same_service(service, &self.service)))
             && is(&self.kind, Some(&entry.kind))
             && entry.key.as_deref().unwrap_or_default().starts_with(&self.key)
             && (self.since_ms..=self.until_ms.unwrap_or(u64::MAX)).contains(&entry.time_ms)

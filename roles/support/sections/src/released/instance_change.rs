@@ -7,7 +7,7 @@ use hivemind_types::ids::Seq;
 use hivemind_types::wire::grants::Grants;
 use serde::{Deserialize, Serialize};
 
-use crate::instance_list::{Instance, InstanceList};
+use super::instance_list::{Instance, InstanceList};
 use crate::{Health, HealthStatus};
 
 /// A change of the instances with an id. The first field is the id of the instance or of the check.

@@ -1,25 +1,23 @@
-//! Service instances with an id, which programs register at their host. They have free texts, an address of their own, and several checks.
-//!
-//! They are further fields of the section `service`, because [`Service`] was released with all its fields.
+//! The instances with an id, as further fields of the section `service`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::view::View;
-use hivemind_types::wire::access::{CredentialId, Label};
-
+use hivemind_types::wire::access::CredentialId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::dns_names::{MAX_SERVICE_LABEL, parse_label};
-use crate::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST, MAX_WEIGHT, check_count, invalid_address_reason, short_line};
-use crate::{Health, HealthStatus, Section, SectionError, Service, ServiceSection, WhenAllFail};
+use super::convert::service_with_health;
+use crate::catalog::{CheckState, HostServices, ServiceEntry, names};
+use crate::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST, check_count};
+use crate::{Health, Section, SectionError, Service, ServiceSection};
 
 /// The maximum number of checks in an [`InstanceList`].
 const MAX_CHECKS: usize = 512;
 /// The name in [`Instance::extra`] of the credential that has registered an instance.
-const CREDENTIAL: &str = "@credential";
+pub(super) const CREDENTIAL: &str = "@credential";
 
 /// The instances with an id on one host, and their checks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,21 +54,6 @@ pub struct Instance {
     pub extra: Map<String, Value>,
 }
 
-/// A check with its last result.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CheckState {
-    /// A short description for people.
-    pub name: String,
-    /// A longer one.
-    pub notes: String,
-    /// The id of its instance. Empty: it counts for all instances in the list.
-    pub instance: String,
-    /// `http`, `tcp` or `ttl`.
-    pub kind: String,
-    /// The last result.
-    pub health: Health,
-}
-
 impl Instance {
     /// Remembers the credential that registers it, if the client has one.
     #[must_use]
@@ -88,28 +71,18 @@ impl Instance {
 
     /// The name as a DNS label: in lower case, with a hyphen for each other character.
     pub fn label(&self) -> String {
-        let valid = |char: char| if char.is_ascii_alphanumeric() { char.to_ascii_lowercase() } else { '-' };
-        let label: String = self.name.chars().map(valid).take(MAX_SERVICE_LABEL).collect();
-        Some(label.trim_matches('-')).filter(|label| !label.is_empty()).unwrap_or("unnamed").to_owned()
-    }
-
-    fn label_tags(&self) -> BTreeSet<String> {
-        self.tags.iter().filter_map(|tag| parse_label(tag, MAX_SERVICE_LABEL).ok()).map(String::from).collect()
+        names::label(&self.name)
     }
 
     /// Where clients reach it, if its host has this name and these addresses. Empty if it has the name of another machine.
     pub fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
-        let is_host = |first: &str| first.is_empty() || first.eq_ignore_ascii_case(host.as_str());
-        match self.address.parse() {
-            Ok(own) => invalid_address_reason(own).is_none().then_some(own).into_iter().collect(),
-            Err(_) if self.address.split('.').next().is_some_and(is_host) => of_host.to_vec(),
-            Err(_) => Vec::new(),
-        }
+        ServiceEntry::from(self.clone()).addresses(host, of_host)
     }
 }
 
 impl InstanceList {
     /// The list of a host. Empty if it has none, or an invalid one.
+    #[deprecated(since = "0.1.2", note = "it has only the services with an id; use `catalog::CatalogHost::of`")]
     pub fn on(view: &View, node: NodeId) -> Self {
         view.configs.get(&node).and_then(|signed| Self::of(&signed.config)).unwrap_or_default()
     }
@@ -122,19 +95,8 @@ impl InstanceList {
     /// Each instance with its id, and as DNS and proxies see it. It has the health of its worst check, and is never served if that fails.
     pub fn services(&self) -> impl Iterator<Item = (&String, &Instance, Service)> {
         self.instances.iter().map(|(id, instance)| {
-            let worst = self.checks_of(id).map(|(_, check)| &check.health).max_by_key(|health| health.status as u8);
-            let output = |health: &Health| if health.status == HealthStatus::Passing { String::new() } else { short_line(&health.output) };
-            let service = Service {
-                name: instance.label(),
-                port: instance.port,
-                tags: instance.label_tags().into_iter().collect(),
-                weight: instance.weight.clamp(1, MAX_WEIGHT),
-                health: worst.map(|health| Health { status: health.status, output: output(health) }),
-                when_all_fail: WhenAllFail::Empty,
-                drained: instance.drain.is_some(),
-                drain_reason: instance.drain.as_deref().and_then(|reason| Label::new(reason).ok()),
-            };
-            (id, instance, service)
+            let health = Health::worst(self.checks_of(id).map(|(_, check)| check));
+            (id, instance, service_with_health(&instance.to_entry(id), health))
         })
     }
 
@@ -153,12 +115,16 @@ impl InstanceList {
 impl Section for InstanceList {
     const KIND: &'static str = ServiceSection::KIND;
 
+    fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
+        HostServices::decode(bytes).map(|services| InstanceList::from(&services))
+    }
+
     fn check(&self) -> Result<(), SectionError> {
         check_count("services with an id", self.instances.len(), MAX_SERVICES)?;
         check_count("checks", self.checks.len(), MAX_CHECKS)?;
         check_count(
             "tags that are DNS labels",
-            self.instances.values().map(|instance| instance.label_tags().len()).sum(),
+            self.instances.values().map(|instance| ServiceEntry::from(instance.clone()).label_tags().len()).sum(),
             MAX_TAGS_PER_HOST,
         )
     }

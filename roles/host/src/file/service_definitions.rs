@@ -1,0 +1,42 @@
+//! The services of one source, with their checks.
+
+use std::collections::BTreeMap;
+
+use hivemind_sections::catalog::{CheckKey, CheckSpec, CheckState, HostServices, ServiceEntry, ServiceKey};
+use hivemind_sections::{Health, HealthStatus};
+
+/// Instances without their drains and results, and the checks that the host runs for them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct ServiceDefinitions {
+    pub(crate) entries: Vec<ServiceEntry>,
+    pub(crate) checks: Vec<(CheckKey, CheckSpec)>,
+}
+
+impl ServiceDefinitions {
+    /// These services, and then those of another source.
+    #[cfg(feature = "io")]
+    pub(crate) fn and(&self, other: &ServiceDefinitions) -> Self {
+        ServiceDefinitions { entries: [&self.entries[..], &other.entries].concat(), checks: [&self.checks[..], &other.checks].concat() }
+    }
+
+    /// The services with the results of their checks. A check without a result fails.
+    pub(crate) fn with_results(&self, result: impl Fn(&CheckKey, &CheckSpec) -> Option<Health>) -> HostServices {
+        let mut states: BTreeMap<Option<ServiceKey>, BTreeMap<String, CheckState>> = BTreeMap::new();
+        for (key, check) in &self.checks {
+            let health = result(key, check).unwrap_or(Health { status: HealthStatus::Failing, output: String::new() });
+            states.entry(key.service.clone()).or_default().insert(key.id.clone(), check.state(key.instance(), health));
+        }
+        let mut services = HostServices::new(self.entries.clone());
+        services.host_checks = states.remove(&None).unwrap_or_default();
+        for entry in &mut services.entries {
+            entry.checks = states.remove(&Some(entry.key())).unwrap_or_default();
+        }
+        services
+    }
+
+    /// The services before any check has run. This is enough to compare them with the limits.
+    pub(crate) fn without_results(&self) -> HostServices {
+        self.with_results(|_, _| None)
+    }
+}

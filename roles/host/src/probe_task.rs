@@ -1,0 +1,164 @@
+//! The task that probes a service for one check.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::Duration;
+
+use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe};
+use hivemind_sections::limits::short_line;
+use hivemind_sections::{Health, HealthStatus, ServiceSelector};
+use hivemind_supervisor::Supervisor;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::http_probe::HttpProbe;
+use crate::program_probe;
+
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) type Results = BTreeMap<CheckKey, Health>;
+
+/// All that a task depends on. While it stays the same, the check keeps its result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ProbeTask {
+    check: CheckSpec,
+    /// What a program finds in its environment.
+    service: Option<ServiceSelector>,
+}
+
+impl ProbeTask {
+    pub(crate) fn new(check: &CheckSpec, service: Option<ServiceSelector>) -> Self {
+        let mut check = check.clone();
+        check.name.clear();
+        check.notes.clear();
+        check.first_status = None;
+        check.remove_after = None;
+        ProbeTask { service: service.filter(|_| matches!(check.probe, Probe::Program(_))), check }
+    }
+
+    /// Runs until the task is ended.
+    pub(crate) async fn run_supervised(self, key: CheckKey, mut supervisor: Supervisor, results: watch::Sender<Results>) {
+        let report = |health| results.send_modify(|results| drop(results.insert(key.clone(), health)));
+        while supervisor.must_restart(self.run(report), std::future::pending::<()>()).await {
+            // The last result may be old. And while a check has none, the host publishes nothing after a start.
+            report(Health { status: HealthStatus::Failing, output: "the task that runs the check has failed".to_owned() });
+        }
+    }
+
+    async fn run(&self, report: impl Fn(Health)) {
+        let check = &self.check;
+        let interval = check.interval.max(MIN_INTERVAL);
+        let mut http = HttpProbe::default();
+        let mut state = State::default();
+        // The first result is needed at once. Then the checks of many hosts that started together spread over the interval.
+        let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
+        loop {
+            let no_answer = |_| Err(format!("no answer within {} s", check.timeout.as_secs_f64()));
+            let result = match &check.probe {
+                Probe::Url(probe) => timeout(check.timeout, http.run(probe)).await.unwrap_or_else(no_answer),
+                Probe::Program(command) => program_probe::run(command, self.service.as_ref(), check.timeout).await,
+                _ => return,
+            };
+            let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
+            if let Some(health) = state.update(check, status, &output) {
+                report(health);
+            }
+            sleep_until(next_check).await;
+            next_check = Instant::now() + interval;
+        }
+    }
+}
+
+/// A random number from 0 to 1, from the seed of a hash map. It need not be unpredictable.
+fn random_fraction() -> f64 {
+    f64::from(RandomState::new().hash_one(()) as u32) / f64::from(u32::MAX)
+}
+
+/// Decides when the results of a check change the health of the service.
+#[derive(Debug, Default)]
+struct State {
+    /// `None` before the first result.
+    health: Option<Health>,
+    /// The number of results in a row that contradict the status.
+    contradictions: u32,
+}
+
+impl State {
+    /// Returns the new health if it changed. The first result counts at once.
+    fn update(&mut self, check: &CheckSpec, status: HealthStatus, output: &str) -> Option<Health> {
+        let health = Health { status, output: short_line(output) };
+        let needed = match self.health.as_ref().map(|health| health.status) {
+            Some(before) if before == status => {
+                self.contradictions = 0;
+                return (self.health.replace(health.clone()).as_ref() != Some(&health)).then_some(health);
+            }
+            Some(HealthStatus::Failing) => check.successes,
+            Some(_) if status == HealthStatus::Failing => check.failures,
+            Some(_) | None => 1,
+        };
+        self.contradictions += 1;
+        if self.contradictions < needed {
+            return None;
+        }
+        *self = State { health: Some(health.clone()), contradictions: 0 };
+        Some(health)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_sections::limits::MAX_CHECK_OUTPUT;
+    use hivemind_supervisor::ProblemSources;
+    use hivemind_types::role::ProblemReporter;
+
+    use super::*;
+
+    #[test]
+    fn the_health_changes_after_enough_results_in_a_row() {
+        let mut check = CheckSpec::default();
+        check.failures = 3;
+        check.successes = 2;
+        let mut state = State::default();
+        let mut results = |text: &str| -> String {
+            let update = |char| {
+                let status = match char {
+                    '+' => HealthStatus::Passing,
+                    '!' => HealthStatus::Warning,
+                    _ => HealthStatus::Failing,
+                };
+                let Some(Health { status, output }) = state.update(&check, status, &"x\ny".repeat(100)) else { return '.' };
+                assert!(output.len() == MAX_CHECK_OUTPUT && !output.contains('\n'), "{output}");
+                match status {
+                    HealthStatus::Passing => 'P',
+                    HealthStatus::Warning => 'W',
+                    HealthStatus::Failing => 'F',
+                }
+            };
+            text.chars().map(update).collect()
+        };
+        assert_eq!(results("-++-+--+---++"), "F.P.......F.P");
+        assert_eq!(results("!!+--!---!!"), "W.P..W..F.W");
+    }
+
+    #[test]
+    fn another_reason_is_a_new_result() {
+        let mut last = State::default();
+        let outputs = ["500", "500", "404"]
+            .map(|output| last.update(&CheckSpec::default(), HealthStatus::Failing, output).map(|health| health.output));
+        assert_eq!(outputs, [Some("500".to_owned()), None, Some("404".to_owned())]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_check_whose_task_ends_is_a_problem_and_does_not_pass() {
+        let (sender, mut problems) = watch::channel(Vec::new());
+        let sources = ProblemSources::new(ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        let (sender, mut results) = watch::channel(Results::new());
+        // The task ends, because this check has nothing to probe.
+        let task = ProbeTask::new(&CheckSpec::default(), None);
+        let task = tokio::spawn(task.run_supervised(CheckKey::with_id("a".to_owned(), ""), sources.supervisor("checks web"), sender));
+        problems.wait_for(|problems| problems.iter().any(|problem| problem.contains("checks web"))).await.unwrap();
+        results.wait_for(|results| results.values().any(|health| health.status == HealthStatus::Failing)).await.unwrap();
+        task.abort();
+        problems.wait_for(Vec::is_empty).await.unwrap();
+    }
+}

@@ -1,0 +1,258 @@
+//! The loop of the role: it follows the host files, the requests of clients and the health checks, and publishes the result.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use hivemind_sections::catalog::{ChangeRequest, ChangeResponse, HostServices, ServiceEntry};
+use hivemind_sections::{Health, HealthStatus, SectionError, ServiceRegistry, ServiceRequestError, ServiceSelector};
+use hivemind_supervisor::ProblemSources;
+use hivemind_types::ids::Seq;
+use hivemind_types::role::{PublishSectionsError, RoleContext};
+use hivemind_types::wire::host_config::Section;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep_until};
+
+use crate::file::{HostDefinition, HostFile, HostFileRules};
+use crate::folder_change::FolderUpdate;
+use crate::own_addresses::foreign_address;
+use crate::services::{OwnServices, Policy, stopped};
+use crate::watch::FolderWatch;
+
+/// Requests that may wait.
+const QUEUE: usize = 64;
+/// The number of waiting requests whose changes are published together.
+const BATCH: usize = 16;
+/// How often the host looks at problems that can end without an event.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+#[derive(Clone)]
+pub(crate) struct HostSettings {
+    pub(crate) folder: PathBuf,
+    pub(crate) rules: HostFileRules,
+    /// Whether clients of the HTTP API may add health checks that run programs.
+    pub(crate) allow_programs: bool,
+    /// Whether all hosts of the cluster are on this machine.
+    pub(crate) is_one_machine: bool,
+}
+
+pub(crate) type Request = (ChangeRequest, oneshot::Sender<Result<ChangeResponse, ServiceRequestError>>);
+
+/// A queue of requests, and the registry that adds to it.
+pub(crate) fn queue() -> (ServiceRegistry, mpsc::Receiver<Request>) {
+    let (requests_in, requests) = mpsc::channel(QUEUE);
+    let registry = ServiceRegistry::with_handler(move |request| {
+        let requests = requests_in.clone();
+        Box::pin(async move {
+            let (response, received) = oneshot::channel();
+            requests.send((request, response)).await.map_err(|_| stopped())?;
+            received.await.map_err(|_| stopped())?
+        })
+    });
+    (registry, requests)
+}
+
+pub(crate) struct Publisher<'a> {
+    node: &'a RoleContext,
+    settings: &'a HostSettings,
+    watch: &'a mut FolderWatch,
+    services: OwnServices,
+    /// The content of the host files. `None` while they have never been valid.
+    host: Option<HostDefinition>,
+    /// Whether that content is not published yet.
+    has_new_content: bool,
+    /// A newer content that does not fit together with the registered services.
+    refused: Option<(HostDefinition, SectionError)>,
+    file_errors: BTreeMap<PathBuf, Vec<String>>,
+    /// The services that this process has published last.
+    published: Option<HostServices>,
+    /// The version of the config, or why it was refused.
+    outcome: Result<Seq, String>,
+    /// When to look at the problems again.
+    recheck: Option<Instant>,
+}
+
+async fn at(time: Option<Instant>) {
+    match time {
+        Some(time) => sleep_until(time).await,
+        None => std::future::pending().await,
+    }
+}
+
+impl<'a> Publisher<'a> {
+    pub(crate) fn new(node: &'a RoleContext, settings: &'a HostSettings, watch: &'a mut FolderWatch, problems: ProblemSources) -> Self {
+        let policy = Policy { host: node.name.clone(), rules: settings.rules.clone(), allow_programs: settings.allow_programs };
+        Publisher {
+            node,
+            settings,
+            watch,
+            services: OwnServices::start(policy, node.data_dir.as_deref(), problems),
+            host: None,
+            has_new_content: false,
+            refused: None,
+            file_errors: BTreeMap::new(),
+            published: None,
+            outcome: Ok(Seq(0)),
+            recheck: None,
+        }
+    }
+
+    /// Returns only if the watch fails.
+    pub(crate) async fn run(mut self, first: FolderUpdate, requests: &mut mpsc::Receiver<Request>) {
+        self.update_files(first).await;
+        self.services.wait_for_first_results().await;
+        loop {
+            self.publish_changes().await;
+            let maintenance = self.services.maintenance_due();
+            let mut batch = Vec::new();
+            tokio::select! {
+                update = self.watch.next_update() => match update {
+                    Some(update) => self.update_files(update).await,
+                    None => return,
+                },
+                1.. = requests.recv_many(&mut batch, BATCH) => self.answer(batch).await,
+                () = self.services.checks.changed() => self.services.has_changed = true,
+                () = at(maintenance) => self.services.maintain(self.watch).await,
+                () = at(self.recheck) => {
+                    self.recheck = None;
+                    self.services.registered_file.read_again(self.watch).await;
+                    self.report_problems();
+                }
+            }
+        }
+    }
+
+    /// Carries out requests, and answers them when their changes are published.
+    async fn answer(&mut self, batch: Vec<Request>) {
+        let mut responses = Vec::new();
+        for (request, reply) in batch {
+            let response = self.services.handle(&request, self.watch).await;
+            responses.push((response, request.dry_run || request.changes.is_empty(), reply));
+            // The next request must see a service that this one has written to a file.
+            while let Some(update) = self.watch.ready_update() {
+                self.update_files(update).await;
+            }
+        }
+        self.publish_changes().await;
+        for (mut response, only_reads, reply) in responses {
+            match (&mut response, &self.outcome) {
+                (Ok(response), Ok(seq)) => response.seq = *seq,
+                (Ok(_), Err(error)) if !only_reads => {
+                    response = Err(ServiceRequestError::Unavailable(format!("all changes are saved, but the host {error}")));
+                }
+                _ => {}
+            }
+            // Fails if the client no longer waits.
+            let _ = reply.send(response);
+        }
+    }
+
+    async fn update_files(&mut self, update: FolderUpdate) {
+        self.file_errors.retain(|file, _| !update.corrected.contains(file) && update.errors.iter().all(|error| error.file != *file));
+        for error in &update.errors {
+            // At once, for an operator who edits the files. Errors that stay are problems too.
+            tracing::warn!("{error}");
+            let problem = format!("{error}. Until this is corrected, no change of the host files is published");
+            self.file_errors.entry(error.file.clone()).or_default().push(problem);
+        }
+        self.services.has_changed = true;
+        // Without any host file, the host still publishes its addresses, so that it has a name in DNS.
+        let empty = (!update.removed.is_empty()).then(|| HostFile::empty(self.node.name.clone()).into());
+        let mut contents = empty.into_iter().chain(update.changed);
+        let Some(newest) = contents.next() else { return };
+        self.refused = self.set_host(&newest).await.err().map(|error| (newest, error));
+        // Only the first update has a further content: that from before the restart.
+        if let Some(former) = contents.next().filter(|_| self.refused.is_some()) {
+            drop(self.set_host(&former).await);
+        }
+    }
+
+    async fn set_host(&mut self, host: &HostDefinition) -> Result<(), SectionError> {
+        self.services.set_files(host).await?;
+        let has_content = self.host.is_some() || host.file != HostFile::empty(self.node.name.clone());
+        self.has_new_content = has_content || !self.settings.is_one_machine;
+        let addresses = &mut self.host.insert(host.clone()).file.host.addresses;
+        // If the files name no address, the host has those at which other nodes reach it.
+        if addresses.is_empty() {
+            addresses.extend(self.node.addresses.iter().filter(|address| self.settings.is_one_machine || !address.is_loopback()));
+        }
+        Ok(())
+    }
+
+    async fn publish_changes(&mut self) {
+        // The removal of a registered service may have made room.
+        if let Some((host, _)) = self.refused.take_if(|_| self.services.has_changed) {
+            self.refused = self.set_host(&host).await.err().map(|error| (host, error));
+        }
+        let has_new_results = self.services.checks.accept();
+        if !std::mem::take(&mut self.services.has_changed) && !has_new_results {
+            return;
+        }
+        let nothing = HostServices::default();
+        let before = self.published.as_ref().unwrap_or(&nothing);
+        if let Some(host) = &self.host
+            && let Some(services) = self.services.to_publish(self.published.as_ref())
+            && (self.has_new_content || services != *before)
+        {
+            log_health(before, &services);
+            self.outcome = publish(self.node, host.sections(&services), std::mem::take(&mut self.has_new_content)).await;
+            self.published = Some(services);
+        }
+        self.report_problems();
+    }
+
+    fn report_problems(&mut self) {
+        let file = self.host.as_ref().map(|host| &host.file);
+        let foreign = file.and_then(|file| foreign_address(file, &self.node.addresses));
+        // The machine may get the address later, for example from a VPN. And no watch covers the data folder.
+        if foreign.is_some() || self.file_errors.contains_key(&self.services.registered_file.0) {
+            self.recheck.get_or_insert(Instant::now() + RECHECK_INTERVAL);
+        }
+        let mut problems: Vec<String> = self.file_errors.values().flatten().cloned().collect();
+        problems.extend(self.outcome.clone().err());
+        if let Some((_, error)) = &self.refused {
+            problems.push(format!("no change of the host files is published, because they conflict with the registered services: {error}"));
+        }
+        problems.extend(self.services.problems());
+        problems.extend(file.filter(|_| !self.settings.is_one_machine).and_then(loopback_problem));
+        problems.extend(foreign);
+        problems.extend(self.published.iter().flat_map(|published| self.services.checks.problems(published)));
+        self.node.problems.set(problems);
+    }
+}
+
+/// Loopback addresses only work on the host itself, and in `hivemind-lite`.
+fn loopback_problem(host: &HostFile) -> Option<String> {
+    let address = host.host.addresses.iter().find(|address| address.is_loopback())?;
+    Some(format!("the host files publish the address {address}, at which other hosts reach only themselves; change `addresses`"))
+}
+
+/// Logs each service whose health checks have another result than before.
+fn log_health(before: &HostServices, now: &HostServices) {
+    let health_of = |entry: &ServiceEntry| Health::worst(entry.checks.values());
+    let before: BTreeMap<_, _> = before.entries.iter().filter_map(|entry| Some((entry.key(), health_of(entry)?.status))).collect();
+    for entry in &now.entries {
+        let Some(Health { status, output }) = health_of(entry) else { continue };
+        let service = ServiceSelector::from(entry);
+        match status {
+            _ if before.get(&entry.key()) == Some(&status) => {}
+            HealthStatus::Passing => tracing::info!("health check: {service} is passing"),
+            HealthStatus::Warning => tracing::info!("health check: {service} has a warning: {output}"),
+            HealthStatus::Failing => tracing::info!("health check: {service} is failing: {output}"),
+        }
+    }
+}
+
+/// Returns the version of the config, or why it was refused. `is_new_content`: whether the host files or registered services changed, and not only
+/// the health of services.
+async fn publish(node: &RoleContext, sections: Vec<Section>, is_new_content: bool) -> Result<Seq, String> {
+    match node.publisher.publish(sections).await {
+        Ok(seq) if !is_new_content => Ok(seq),
+        Ok(seq) => {
+            tracing::info!(host = %node.name, %seq, "published the host files");
+            Ok(seq)
+        }
+        Err(PublishSectionsError::Stopped) => Ok(Seq(0)),
+        Err(PublishSectionsError::Refused(error)) => Err(format!("cannot publish the host files: {error}")),
+    }
+}

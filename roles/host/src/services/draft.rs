@@ -1,0 +1,381 @@
+//! What the changes of one request would do. Each verb is here once, for the instances of all sources.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt as _;
+
+use hivemind_sections::ServiceRequestError::{self, Conflict, Forbidden, Invalid, NotFound};
+use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, ServiceEntry, ServiceKey, Target};
+use hivemind_sections::limits::short_line;
+use hivemind_sections::{DEFAULT_WEIGHT, Health, HealthStatus, ServiceSelector};
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::access::Label;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+use toml::Table;
+
+use super::registered_file::{Edits, RegisteredFile, ServiceTables, key_of};
+use super::registrations::{Registrations, validate_check};
+use crate::file::{HostFileError, HostFileRules, ServiceDefinitions, parse_checks, parse_host};
+
+/// The services that an error lists.
+const LISTED_SERVICES: usize = 20;
+
+/// What decides whether a registration is valid on this host.
+pub(crate) struct Policy {
+    pub(crate) host: NodeName,
+    pub(crate) rules: HostFileRules,
+    /// Whether clients other than root and the daemon's user may add checks that run programs.
+    pub(crate) allow_programs: bool,
+}
+
+/// Where an instance is defined.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Source {
+    /// In [`Registrations`].
+    WithId,
+    /// In a host file, or in the [`RegisteredFile`].
+    Files,
+    Registry,
+}
+
+/// What a request changes.
+#[derive(Default)]
+pub(super) struct Effects {
+    pub(super) registrations: Registrations,
+    pub(super) edits: Edits,
+    /// The new report of each check. `None`: it starts without one.
+    pub(super) reports: Vec<(CheckKey, CheckSpec, Option<Health>)>,
+    /// The request fails if a file of the operator defines one of these instances.
+    pub(super) not_in_files: Vec<ServiceKey>,
+    /// Whether it adds or replaces something, so that the limits apply.
+    pub(super) grows: bool,
+    /// Whether a new service without an id has something that 0.1.1 cannot read.
+    pub(super) has_new_options: bool,
+    pub(super) concerned: Vec<ServiceSelector>,
+}
+
+pub(super) struct Draft<'a> {
+    pub(super) policy: &'a Policy,
+    pub(super) request: &'a ChangeRequest,
+    pub(super) registered_file: &'a RegisteredFile,
+    pub(super) in_files: &'a ServiceDefinitions,
+    pub(super) before: &'a Registrations,
+    pub(super) effects: Effects,
+}
+
+impl Draft<'_> {
+    pub(super) fn apply(&mut self, change: Change) -> Result<(), ServiceRequestError> {
+        match change {
+            Change::Define(keys) if keys.contains_key("id") => self.define_with_id(keys),
+            Change::Define(keys) => self.define_without_id(keys),
+            Change::Put(entry) => self.put(*entry),
+            Change::Remove(target) => self.remove(&target),
+            Change::Drain(target, reason) => self.drain(&target, reason.as_deref()),
+            Change::Report(target, health) => self.report(&target, health),
+            Change::PutCheck(key, check) => self.put_check(key, *check),
+            Change::RemoveCheck(id) => self.remove_check(&id),
+            Change::ClearChecks(id) => self.clear_checks(&ServiceKey::Id(id)),
+            Change::ReportCheck(id, health) => self.report_check(&id, &health),
+            _ => Err(Invalid("this host does not know the change".to_owned())),
+        }
+    }
+
+    /// The instances of a target, each once, if the client may change all of them.
+    fn select(&self, target: &Target) -> Result<Vec<(Source, ServiceEntry)>, ServiceRequestError> {
+        let registrations = &self.effects.registrations;
+        // An operator can resume these, also while their entries are missing.
+        let drained = registrations.registry_drains.keys().filter_map(|key| key.parse().ok());
+        let drained: Vec<_> = drained.filter_map(|ServiceSelector { name, port }| Some(ServiceEntry::new(&name, port?))).collect();
+        let sources = [
+            (Source::Files, &self.in_files.entries),
+            (Source::WithId, &registrations.with_id.entries),
+            (Source::Registry, &self.request.in_registry),
+            (Source::Registry, &drained),
+        ];
+        let all = || sources.into_iter().flat_map(|(source, entries)| entries.iter().map(move |entry| (source, entry)));
+        let selected: Vec<_> = match target {
+            Target::Named(name) => {
+                let mut seen = BTreeSet::new();
+                all().filter(|(_, entry)| name.selects(&entry.name, entry.port) && seen.insert(entry.key())).collect()
+            }
+            Target::Id(id) => {
+                let has_shown_id = |entry: &ServiceEntry| entry.id.is_none() && entry.key().to_string() == id.trim_end_matches('+');
+                let found = all().find(|(_, entry)| entry.id.as_ref() == Some(id)).or_else(|| all().find(|(_, entry)| has_shown_id(entry)));
+                vec![found.ok_or_else(|| unknown_id(id))?]
+            }
+            _ => return Err(Invalid("this host does not know the target".to_owned())),
+        };
+        if let (Target::Named(name), []) = (target, &selected[..]) {
+            return Err(unknown_name(name, all().map(|(_, entry)| entry)));
+        }
+        selected.into_iter().map(|(source, entry)| self.authorize(source, entry).map(|()| (source, entry.clone()))).collect()
+    }
+
+    fn authorize(&self, source: Source, entry: &ServiceEntry) -> Result<(), ServiceRequestError> {
+        if source != Source::WithId && self.request.requester.is_limited {
+            return Err(Forbidden(format!(
+                "`{}` was not registered with an id, so this needs the right admin",
+                ServiceSelector::from(entry)
+            )));
+        }
+        self.require_grant(&[entry.label(), entry.name.to_ascii_lowercase()])
+    }
+
+    /// A grant can have any of these spellings of a name.
+    fn require_grant(&self, names: &[String]) -> Result<(), ServiceRequestError> {
+        match &self.request.requester.grants {
+            Some(grants) if !names.iter().any(|name| grants.allow_registration(name)) => {
+                Err(Forbidden(format!("this needs a credential with the grant `register {}`, or with the right admin", names[0])))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Authorizes a change of the checks of an instance that was registered with an id, or of those that count for all.
+    fn authorize_checks(&self, service: Option<&ServiceKey>) -> Result<(), ServiceRequestError> {
+        let Some(service) = service else { return self.require_grant(&["*".to_owned()]) };
+        self.authorize(Source::WithId, self.effects.registrations.entry(service).ok_or_else(|| unknown_id(&service.to_string()))?)
+    }
+
+    fn authorize_probe(&self, check: &CheckSpec) -> Result<(), ServiceRequestError> {
+        let requester = &self.request.requester;
+        // Root and the daemon's user can run any program with the daemon's rights anyway.
+        let is_trusted = |user| user == 0 || std::fs::metadata("/proc/self").is_ok_and(|process| process.uid() == user);
+        let is_admin = !requester.is_limited && requester.grants.is_none();
+        if !matches!(check.probe, Probe::Program(_)) || (is_admin && (self.policy.allow_programs || requester.user.is_some_and(is_trusted)))
+        {
+            return Ok(());
+        }
+        Err(Forbidden(
+            "a check that runs a program has the rights of the daemon; add it as root, write it to a host file, or set \
+             roles.host.allow_exec = true in node.toml and use the right admin"
+                .to_owned(),
+        ))
+    }
+
+    fn define_without_id(&mut self, keys: Map<String, Value>) -> Result<(), ServiceRequestError> {
+        let mut table: Table = from_keys(keys)?;
+        let alone = ServiceTables { service: vec![table.clone()] }.to_text()?;
+        let parsed = parse_host(&self.registered_file.0, alone.as_bytes(), Some(&self.policy.host), &self.policy.rules);
+        let services = parsed.map_err(|errors| invalid_keys(&errors))?.host.services;
+        let entry = services.entries.first().ok_or_else(|| Invalid("the service is missing".to_owned()))?;
+        self.authorize(Source::Files, entry)?;
+        services.checks.iter().try_for_each(|(_, check)| self.authorize_probe(check))?;
+        table.insert("name".to_owned(), entry.name.clone().into());
+        if !entry.tags.is_empty() {
+            table.insert("tags".to_owned(), entry.tags.clone().into());
+        }
+        self.effects.has_new_options |= !services.without_results().has_only_released_options();
+        self.effects.edits.insert(entry.key(), Some(table));
+        self.effects.not_in_files.push(entry.key());
+        self.effects.grows = true;
+        self.effects.concerned.push(entry.into());
+        Ok(())
+    }
+
+    /// Programs register with an id, and their names and tags can be any texts. So only the checks go through the parser of host files.
+    fn define_with_id(&mut self, keys: Map<String, Value>) -> Result<(), ServiceRequestError> {
+        let (of_checks, mut own): (Map<_, _>, Map<_, _>) = keys.into_iter().partition(|(key, _)| key.starts_with("check"));
+        own.entry("weight").or_insert(DEFAULT_WEIGHT.into());
+        own.entry("when_all_fail").or_insert("empty".into());
+        let mut entry: ServiceEntry = from_keys(own)?;
+        entry.credential = self.request.requester.credential;
+        let text = toml::to_string(&from_keys::<Table>(of_checks)?).map_err(|error| Invalid(error.to_string()))?;
+        let checks = parse_checks(entry.clone(), &text).map_err(|errors| invalid_keys(&errors))?.checks;
+        let key = entry.key();
+        self.put(entry)?;
+        self.clear_checks(&key)?;
+        checks.into_iter().try_for_each(|(key, check)| self.put_check(key, check))
+    }
+
+    fn put(&mut self, mut entry: ServiceEntry) -> Result<(), ServiceRequestError> {
+        if entry.id.as_ref().is_none_or(String::is_empty) || entry.name.is_empty() {
+            return Err(Invalid("a service needs an id and a name".to_owned()));
+        }
+        for concerned in self.effects.registrations.entry(&entry.key()).into_iter().chain([&entry]) {
+            self.authorize(Source::WithId, concerned)?;
+        }
+        if self.in_files.entries.iter().any(|other| other.id == entry.id) {
+            self.effects.not_in_files.push(entry.key());
+        }
+        // These are not a part of the definition.
+        entry.drain = None;
+        entry.checks.clear();
+        entry.registration = None;
+        self.effects.grows = true;
+        self.effects.concerned.push((&entry).into());
+        self.effects.registrations.put(entry);
+        Ok(())
+    }
+
+    /// Removes the registered instances of a target. The others are an error only if there is none.
+    fn remove(&mut self, target: &Target) -> Result<(), ServiceRequestError> {
+        let selected = self.select(target);
+        let mut removed: Vec<ServiceEntry> = Vec::new();
+        for (_, entry) in selected.iter().flatten().filter(|(source, _)| *source == Source::WithId) {
+            self.effects.registrations.remove(entry);
+            removed.push(entry.clone());
+        }
+        // The file is read, because its services are not published while they conflict with another file.
+        let name = match target {
+            Target::Named(name) => Some(name.clone()),
+            _ => selected.iter().flatten().find(|(_, entry)| entry.id.is_none()).map(|(_, entry)| entry.into()),
+        };
+        if let Some(name) = name.filter(|_| !matches!(selected, Err(Forbidden(_)))) {
+            for key in self.registered_file.tables()?.service.iter().filter_map(key_of) {
+                let ServiceKey::Port(label, port) = &key else { continue };
+                if name.selects(label, *port) {
+                    let entry = ServiceEntry::new(label, *port);
+                    self.authorize(Source::Files, &entry)?;
+                    self.effects.edits.insert(key, None);
+                    removed.push(entry);
+                }
+            }
+        }
+        if removed.is_empty() {
+            let (source, entry) = selected?.swap_remove(0);
+            let place = match &entry.registration {
+                _ if source == Source::Files => "a host file".to_owned(),
+                Some(registration) => format!("the registry, as /{}", registration.entry),
+                None => "the registry".to_owned(),
+            };
+            self.effects.not_in_files.push(entry.key());
+            return Err(Conflict(format!("`{}` is defined in {place}; remove it there", entry.key())));
+        }
+        for entry in &removed {
+            self.effects.registrations.drains.remove(&entry.key());
+            self.effects.concerned.push(entry.into());
+        }
+        Ok(())
+    }
+
+    fn drain(&mut self, target: &Target, reason: Option<&str>) -> Result<(), ServiceRequestError> {
+        for (source, entry) in self.select(target)? {
+            let Registrations { drains, registry_drains, .. } = &mut self.effects.registrations;
+            let key = entry.key();
+            self.effects.concerned.push((&entry).into());
+            let Some(reason) = reason else {
+                drains.remove(&key);
+                if entry.id.is_none() {
+                    registry_drains.remove(&key.to_string());
+                }
+                continue;
+            };
+            // The files of other instances have room for a label.
+            let label: String = reason.replace(char::is_control, " ").chars().take(Label::MAX_LEN).collect();
+            self.effects.grows |= label != reason;
+            match source {
+                Source::WithId => drains.insert(key, reason.to_owned()),
+                Source::Files => drains.insert(key, if Label::new(&label).is_ok() { label } else { String::new() }),
+                Source::Registry => registry_drains.insert(key.to_string(), label),
+            };
+        }
+        Ok(())
+    }
+
+    /// The checks that wait for reports.
+    fn waiting_checks(&self) -> impl Iterator<Item = &(CheckKey, CheckSpec)> {
+        self.effects.registrations.with_id.checks.iter().chain(&self.in_files.checks).filter(|(_, check)| check.probe == Probe::Report)
+    }
+
+    fn report(&mut self, target: &Target, health: Health) -> Result<(), ServiceRequestError> {
+        let reports_before = self.effects.reports.len();
+        for (_, entry) in self.select(target)? {
+            let service = Some(entry.key());
+            let checks: Vec<_> = self.waiting_checks().filter(|(key, _)| key.service == service).cloned().collect();
+            if !checks.is_empty() {
+                self.effects.concerned.push((&entry).into());
+            }
+            for (key, check) in checks {
+                self.add_report(key, check, &health);
+            }
+        }
+        match target {
+            _ if self.effects.reports.len() > reports_before => Ok(()),
+            Target::Named(name) => {
+                Err(Conflict(format!("`{name}` does not report itself; define it with `check_ttl`, for example `check_ttl = 30`")))
+            }
+            _ => Err(NotFound("this host has no service with this id that reports itself".to_owned())),
+        }
+    }
+
+    fn report_check(&mut self, id: &str, health: &Health) -> Result<(), ServiceRequestError> {
+        let (key, check) = self.waiting_checks().find(|(key, _)| key.id == id).cloned().ok_or_else(|| unknown_check(id))?;
+        match self.in_files.entries.iter().find(|entry| Some(entry.key()) == key.service) {
+            Some(entry) => self.authorize(Source::Files, entry)?,
+            None => self.authorize_checks(key.service.as_ref())?,
+        }
+        self.add_report(key, check, health);
+        Ok(())
+    }
+
+    fn add_report(&mut self, key: CheckKey, check: CheckSpec, Health { status, output }: &Health) {
+        // The released shape of a service without an id has no output while it passes.
+        let is_silent = *status == HealthStatus::Passing && matches!(key.service, Some(ServiceKey::Port(..)));
+        let output = if is_silent { String::new() } else { short_line(output) };
+        self.effects.reports.push((key, check, Some(Health { status: *status, output })));
+    }
+
+    fn put_check(&mut self, key: CheckKey, mut check: CheckSpec) -> Result<(), ServiceRequestError> {
+        for concerned in self.effects.registrations.check(&key.id).map(|(key, _)| key).into_iter().chain([&key]) {
+            self.authorize_checks(concerned.service.as_ref())?;
+        }
+        self.authorize_probe(&check)?;
+        validate_check(&key, &check)?;
+        // The client waits until its instance is published, so that cannot wait for a result.
+        let status = *check.first_status.get_or_insert(HealthStatus::Failing);
+        let keeps_report = self.before.check(&key.id).is_some_and(|(old_key, old)| *old_key == key && old.probe == Probe::Report);
+        if check.probe == Probe::Report && !keeps_report {
+            let first = (status != HealthStatus::Failing).then(|| Health { status, output: String::new() });
+            self.effects.reports.push((key.clone(), check.clone(), first));
+        }
+        self.effects.grows = true;
+        self.effects.registrations.put_check(key, check);
+        Ok(())
+    }
+
+    fn remove_check(&mut self, id: &str) -> Result<(), ServiceRequestError> {
+        let (key, _) = self.effects.registrations.check(id).ok_or_else(|| unknown_check(id))?;
+        self.authorize_checks(key.service.as_ref())?;
+        self.effects.registrations.remove_check(id);
+        Ok(())
+    }
+
+    fn clear_checks(&mut self, service: &ServiceKey) -> Result<(), ServiceRequestError> {
+        self.authorize_checks(Some(service))?;
+        self.effects.registrations.clear_checks(service);
+        Ok(())
+    }
+}
+
+fn from_keys<T: DeserializeOwned>(keys: Map<String, Value>) -> Result<T, ServiceRequestError> {
+    serde_json::from_value(Value::Object(keys)).map_err(|error| Invalid(error.to_string()))
+}
+
+fn unknown_id(id: &str) -> ServiceRequestError {
+    NotFound(format!("this host has no service with the id {id:?}"))
+}
+
+fn unknown_check(id: &str) -> ServiceRequestError {
+    NotFound(format!("this host has no such check with the id {id:?}"))
+}
+
+fn unknown_name<'a>(name: &ServiceSelector, all: impl Iterator<Item = &'a ServiceEntry>) -> ServiceRequestError {
+    let all: BTreeSet<ServiceSelector> = all.map(ServiceSelector::from).collect();
+    let listed = all.iter().take(LISTED_SERVICES).map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let known = match all.len() {
+        0 => "it has none".to_owned(),
+        1..=LISTED_SERVICES => format!("its services are {listed}"),
+        count => format!("its services are {listed}, and {} more", count - LISTED_SERVICES),
+    };
+    NotFound(format!("this host has no service `{name}`; {known}"))
+}
+
+/// The errors of a single service, with the names of its keys.
+fn invalid_keys(errors: &[HostFileError]) -> ServiceRequestError {
+    let describe = |error: &HostFileError| {
+        let key = error.key.trim_start_matches("service[0]").trim_start_matches('.');
+        if key.is_empty() { error.problem.to_string() } else { format!("{key}: {}", error.problem) }
+    };
+    Invalid(errors.iter().map(describe).collect::<Vec<_>>().join("; "))
+}

@@ -1,0 +1,304 @@
+//! The services of this host, from host files and from clients, with their drains and their health.
+
+mod draft;
+mod registered_file;
+mod registrations;
+mod store;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+
+use hivemind_sections::SectionError;
+use hivemind_sections::ServiceRequestError::{self, Conflict, Unavailable};
+use hivemind_sections::catalog::{Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, Target};
+use hivemind_supervisor::ProblemSources;
+use hivemind_types::wire::feature::SERVICES_2;
+use tokio::time::{Instant, timeout};
+
+pub(crate) use self::draft::Policy;
+use self::draft::{Draft, Effects};
+use self::registered_file::ServiceTables;
+pub(crate) use self::registered_file::{RegisteredFile, stopped};
+use self::registrations::Registrations;
+use self::store::Store;
+pub(crate) use self::store::read_last_valid;
+use crate::file::{HostDefinition, ServiceDefinitions};
+use crate::health_checks::{HealthChecks, Report, Reports};
+use crate::watch::FolderWatch;
+
+/// A start waits this long for the first results, so that a restart of the daemon takes no healthy instance out of service.
+const FIRST_RESULTS: Duration = Duration::from_secs(2);
+/// The shortest time between two rounds of [`OwnServices::maintain`].
+const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// All services that this host publishes.
+pub(crate) struct OwnServices {
+    policy: Policy,
+    store: Store,
+    pub(crate) registered_file: RegisteredFile,
+    /// The services of the host files. `None` while these have never been valid.
+    in_files: Option<ServiceDefinitions>,
+    registrations: Registrations,
+    reports: Reports,
+    /// The time of each report in the store.
+    saved_reports: BTreeMap<CheckKey, Instant>,
+    /// Whether a report in the store would expire too early after a restart.
+    must_save_reports: bool,
+    next_maintenance: Instant,
+    pub(crate) checks: HealthChecks,
+    /// Whether instances or drains have changed since the publisher has cleared this.
+    pub(crate) has_changed: bool,
+}
+
+impl OwnServices {
+    /// Without a data folder, no requests may arrive.
+    pub(crate) fn start(policy: Policy, data_dir: Option<&Path>, problems: ProblemSources) -> Self {
+        let (store, registrations, reports) = data_dir.map(Store::open).unwrap_or_default();
+        let mut services = OwnServices {
+            policy,
+            store,
+            registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
+            in_files: None,
+            registrations,
+            reports,
+            saved_reports: BTreeMap::new(),
+            must_save_reports: false,
+            next_maintenance: Instant::now(),
+            checks: HealthChecks::new(problems),
+            has_changed: true,
+        };
+        services.checks.set(&services.all(), &services.reports);
+        services
+    }
+
+    pub(crate) async fn wait_for_first_results(&mut self) {
+        // A check that takes longer has its first status meanwhile.
+        let _ = timeout(FIRST_RESULTS, self.checks.first_results(&self.registrations.with_id)).await;
+    }
+
+    fn all(&self) -> ServiceDefinitions {
+        self.in_files.as_ref().unwrap_or(&ServiceDefinitions::default()).and(&self.registrations.with_id)
+    }
+
+    /// See [`HealthChecks::to_publish`].
+    pub(crate) fn to_publish(&self, published: Option<&HostServices>) -> Option<HostServices> {
+        self.checks.to_publish(&self.all(), published).map(|services| self.registrations.with_drains(services))
+    }
+
+    /// The damaged files.
+    pub(crate) fn problems(&self) -> impl Iterator<Item = String> {
+        self.store.damage.iter().chain(&self.store.lost_drains).cloned()
+    }
+
+    /// Continues with a new content of the host files.
+    ///
+    /// # Errors
+    /// It does not fit together with the registered services. Nothing was changed.
+    pub(crate) async fn set_files(&mut self, host: &HostDefinition) -> Result<(), SectionError> {
+        host.services.and(&self.registrations.with_id).without_results().check_size()?;
+        self.store.save_last_valid(host).await;
+        self.in_files = Some(host.services.clone());
+        if self.update_checks() {
+            self.save_reports().await;
+        }
+        Ok(())
+    }
+
+    /// Follows a change of the instances. If a removed one returns, it is not drained. Returns whether anything was forgotten.
+    fn update_checks(&mut self) -> bool {
+        let all = self.all();
+        let known_before = self.registrations.drains.len() + self.reports.len();
+        // Otherwise the services of the files are unknown, and not removed.
+        if self.in_files.is_some() {
+            let services: BTreeSet<_> = all.entries.iter().map(ServiceEntry::key).collect();
+            let waiting: BTreeSet<_> = all.checks.iter().filter(|(_, check)| check.probe == Probe::Report).map(|(key, _)| key).collect();
+            self.registrations.drains.retain(|key, _| services.contains(key));
+            self.reports.retain(|key, _| waiting.contains(key));
+        }
+        self.checks.set(&all, &self.reports);
+        self.has_changed = true;
+        self.registrations.drains.len() + self.reports.len() < known_before
+    }
+
+    /// Carries out a request. The caller publishes the result before it sends the response.
+    pub(crate) async fn handle(&mut self, request: &ChangeRequest, watch: &mut FolderWatch) -> Result<ChangeResponse, ServiceRequestError> {
+        // Saving now would overwrite a file that the operator can still repair, and an unknown id may be in it.
+        if let Some(damage) = &self.store.damage
+            && !matches!(&request.changes[..], [change] if is_by_name(change))
+        {
+            return Err(Unavailable(damage.clone()));
+        }
+        let mut response = ChangeResponse::default();
+        if request.changes.is_empty() {
+            response.services = self.registrations.with_drains(self.checks.current(&self.all()));
+            return Ok(response);
+        }
+        let mut effects = self.draft(request, watch).await?;
+        let tables = self.check_effects(request, &effects, watch).await?;
+        response.concerned = std::mem::take(&mut effects.concerned);
+        if request.dry_run {
+            return Ok(response);
+        }
+        if let Some(tables) = tables {
+            self.registered_file.store(&tables, watch).await?;
+        }
+        let ends_problem = self.store.lost_drains.is_some() && matches!(request.changes[..], [Change::Drain(..)]);
+        self.commit(effects).await?;
+        if ends_problem {
+            self.store.save_reports(&self.registrations, &self.reports).await?;
+            self.store.lost_drains = None;
+            self.has_changed = true;
+        }
+        if !request.changes.iter().all(is_by_name) {
+            self.checks.hurry();
+        }
+        Ok(response)
+    }
+
+    async fn draft(&self, request: &ChangeRequest, watch: &mut FolderWatch) -> Result<Effects, ServiceRequestError> {
+        let no_files = ServiceDefinitions::default();
+        let mut draft = Draft {
+            policy: &self.policy,
+            request,
+            registered_file: &self.registered_file,
+            in_files: self.in_files.as_ref().unwrap_or(&no_files),
+            before: &self.registrations,
+            effects: Effects { registrations: self.registrations.clone(), ..Effects::default() },
+        };
+        let applied = request.changes.iter().try_for_each(|change| draft.apply(change.clone()));
+        // The place of a definition helps more than another error.
+        for key in &draft.effects.not_in_files {
+            if let Some(location) = self.registered_file.other_location(key.clone(), watch).await? {
+                return Err(Conflict(format!("`{key}` is defined at {location}; change or remove it there")));
+            }
+        }
+        applied.map(|()| draft.effects)
+    }
+
+    /// Checks that the host can publish the result. Returns the new content of the [`RegisteredFile`], if it changes.
+    async fn check_effects(
+        &self,
+        request: &ChangeRequest,
+        effects: &Effects,
+        watch: &mut FolderWatch,
+    ) -> Result<Option<ServiceTables>, ServiceRequestError> {
+        let mut tables = None;
+        let mut merged = None;
+        if !effects.edits.is_empty() {
+            let edited = tables.insert(self.registered_file.tables()?);
+            edited.edit(&effects.edits);
+            merged = self.registered_file.try_out(edited, watch).await?.map(|host| host.services);
+        }
+        let next = &effects.registrations;
+        // Programs often repeat their registrations.
+        if !effects.grows || (tables.is_none() && *next == self.registrations) {
+            return Ok(tables);
+        }
+        let in_files = merged.or_else(|| self.in_files.clone()).unwrap_or_default();
+        let services = next.with_drains(in_files.and(&next.with_id).without_results());
+        services.check_size().map_err(|error| Conflict(format!("nothing was changed, because this host would exceed a limit: {error}")))?;
+        let is_released_format = || {
+            !effects.has_new_options
+                && tables.as_ref().is_none_or(ServiceTables::is_released_format)
+                && store::has_only_released_options(&next.with_id)
+                && services.is_within_released_limits()
+        };
+        if request.needs_released_format && !is_released_format() {
+            return Err(Conflict(format!(
+                "a service with these options, or so many services, need the feature {SERVICES_2}; see `hivemind features list`"
+            )));
+        }
+        Ok(tables)
+    }
+
+    /// Stores the effects, and then makes them visible.
+    async fn commit(&mut self, Effects { registrations, reports, .. }: Effects) -> Result<(), ServiceRequestError> {
+        let now = Instant::now();
+        let add_reports = |all: &mut Reports| {
+            for (key, _, health) in &reports {
+                match health.clone() {
+                    Some(health) => all.insert(key.clone(), Report { health, at: now }),
+                    None => all.remove(key),
+                };
+            }
+        };
+        let has_new_instances = registrations != self.registrations;
+        let status_of = |key| self.reports.get(key).map(|report| report.health.status);
+        let has_new_status = reports.iter().any(|(key, _, health)| status_of(key) != health.as_ref().map(|health| health.status));
+        if has_new_instances || has_new_status {
+            let mut next = self.reports.clone();
+            add_reports(&mut next);
+            match has_new_instances {
+                true => self.store.save(&registrations, &next).await?,
+                false => self.store.save_reports(&registrations, &next).await?,
+            }
+            self.reports = next;
+            self.note_saved_reports();
+        } else {
+            // Most reports repeat their status. Those of a whole second are saved together.
+            add_reports(&mut self.reports);
+            self.must_save_reports |=
+                reports.iter().any(|(key, check, _)| self.saved_reports.get(key).is_none_or(|at| now - *at >= check.interval / 2));
+        }
+        for (key, check, _) in &reports {
+            self.checks.set_report(key, check, self.reports.get(key));
+        }
+        if has_new_instances {
+            self.registrations = registrations;
+            self.must_save_reports |= self.update_checks();
+        }
+        Ok(())
+    }
+
+    fn note_saved_reports(&mut self) {
+        self.saved_reports = self.reports.iter().map(|(key, report)| (key.clone(), report.at)).collect();
+        self.must_save_reports = false;
+    }
+
+    async fn save_reports(&mut self) {
+        if let Err(error) = self.store.save_reports(&self.registrations, &self.reports).await {
+            tracing::warn!(%error, "cannot save which services are drained");
+        }
+        self.note_saved_reports();
+    }
+
+    /// The instances that are going to be removed because a check fails, by their ids, with the time.
+    fn removals(&self) -> impl Iterator<Item = (String, Instant)> {
+        self.registrations.with_id.checks.iter().filter_map(|(key, check)| {
+            let patience = check.remove_after?;
+            let due = self.checks.failing_since(key)? + patience;
+            Some((key.service.as_ref()?.to_string(), due))
+        })
+    }
+
+    /// When [`maintain`](Self::maintain) has something to do.
+    pub(crate) fn maintenance_due(&self) -> Option<Instant> {
+        let due = self.removals().map(|(_, due)| due).chain(self.must_save_reports.then_some(self.next_maintenance)).min();
+        due.map(|due| due.max(self.next_maintenance))
+    }
+
+    /// Removes the instances that have failed for too long, and saves repeated reports.
+    pub(crate) async fn maintain(&mut self, watch: &mut FolderWatch) {
+        let overdue: BTreeSet<String> = self.removals().filter(|(_, due)| *due <= Instant::now()).map(|(id, _)| id).collect();
+        let request = ChangeRequest::new(overdue.iter().map(|id| Change::Remove(Target::Id(id.clone()))).collect());
+        // After an error, they are due again.
+        if !overdue.is_empty() && self.handle(&request, watch).await.is_ok() {
+            for id in overdue {
+                tracing::info!(?id, "removed a service, because its check has failed for too long");
+            }
+        }
+        if self.must_save_reports {
+            self.save_reports().await;
+        }
+        self.next_maintenance = Instant::now() + MAINTENANCE_INTERVAL;
+    }
+}
+
+fn is_by_name(change: &Change) -> bool {
+    match change {
+        Change::Define(keys) => !keys.contains_key("id"),
+        Change::Remove(target) | Change::Drain(target, _) | Change::Report(target, _) => matches!(target, Target::Named(_)),
+        _ => false,
+    }
+}

@@ -1,0 +1,116 @@
+//! Requests that change the services of a node's own host.
+
+use hivemind_types::ids::Seq;
+use hivemind_types::wire::access::CredentialId;
+use hivemind_types::wire::grants::Grants;
+use serde_json::{Map, Value};
+use thiserror::Error;
+
+use super::check::CheckSpec;
+use super::entry::{CheckKey, ServiceEntry};
+use super::host_services::HostServices;
+use super::selector::ServiceSelector;
+use crate::Health;
+
+/// The instances that a change concerns, whatever their sources.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Target {
+    /// All instances with a name, or with a name and a port.
+    Named(ServiceSelector),
+    /// The instance that lists show with this id.
+    Id(String),
+}
+
+/// A change of the services of a host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Change {
+    /// Registers or replaces an instance with its checks. The fields are the keys of `[[service]]` in a host file.
+    Define(Map<String, Value>),
+    /// Registers or replaces an instance with an id. It keeps its checks, and stays drained.
+    Put(Box<ServiceEntry>),
+    /// Removes registered instances with their checks.
+    Remove(Target),
+    /// Drains instances for a reason, which may be empty. `None` resumes them.
+    Drain(Target, Option<String>),
+    /// Sets the result of all checks of instances that wait for reports.
+    Report(Target, Health),
+    /// Adds a check, or replaces the one with this id. It keeps its result unless it probes something else now.
+    PutCheck(CheckKey, Box<CheckSpec>),
+    /// Removes the check with this id.
+    RemoveCheck(String),
+    /// Removes all checks of the instance with this id.
+    ClearChecks(String),
+    /// Sets the result of the check with this id.
+    ReportCheck(String, Health),
+}
+
+/// The client of a request. The default may change all services, but not add a check that runs a program.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Requester {
+    /// Its grants, which must permit the registration of each service that changes. `None`: it needs none.
+    pub grants: Option<Grants>,
+    /// Whether it may change only instances that were registered with an id, and never add a check that runs a program.
+    pub is_limited: bool,
+    /// Its credential, if it has sent one.
+    pub credential: Option<CredentialId>,
+    /// Its user, if it is a process on this machine. Root and the daemon's user may add checks that run programs.
+    pub user: Option<u32>,
+}
+
+/// Changes that the host checks together before it makes one. Without any, the request only reads.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ChangeRequest {
+    /// The changes, in their order.
+    pub changes: Vec<Change>,
+    /// The client.
+    pub requester: Requester,
+    /// Whether to only check the request.
+    pub dry_run: bool,
+    /// The instances that the registry has for this host, as far as the changes may concern them.
+    pub in_registry: Vec<ServiceEntry>,
+    /// Whether the cluster lacks the feature `services-2`. The host then refuses what 0.1.1 cannot read.
+    pub needs_released_format: bool,
+}
+
+impl ChangeRequest {
+    /// A request of the default [`Requester`].
+    pub fn new(changes: Vec<Change>) -> Self {
+        ChangeRequest { changes, ..ChangeRequest::default() }
+    }
+}
+
+/// The result of a [`ChangeRequest`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ChangeResponse {
+    /// The name and port of each instance that was concerned.
+    pub concerned: Vec<ServiceSelector>,
+    /// The version of the host's config that has the changes. Reports by name, and outputs of checks, may follow later.
+    pub seq: Seq,
+    /// If the request only reads: the services of the host, with the latest results.
+    pub services: HostServices,
+}
+
+/// Why a host refused a request. Each text says what is wrong and what to do.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub enum ServiceRequestError {
+    /// The service is not valid.
+    #[error("{0}")]
+    Invalid(String),
+    /// The client may not do this.
+    #[error("{0}")]
+    Forbidden(String),
+    /// The host has no such service.
+    #[error("{0}")]
+    NotFound(String),
+    /// The request contradicts the host files.
+    #[error("{0}")]
+    Conflict(String),
+    /// The node has stopped, or cannot write to its data folder.
+    #[error("{0}")]
+    Unavailable(String),
+}

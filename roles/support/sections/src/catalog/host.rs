@@ -1,0 +1,182 @@
+//! The instances on one host, from all sources. Every reader starts here, so all agree on their names, addresses and health.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::view::{Availability, View};
+use hivemind_types::wire::member_info::MemberInfo;
+
+use super::entry::ServiceEntry;
+use super::host_services::HostServices;
+use super::registry_host::RegistryHost;
+use crate::{Health, HealthStatus, HostSection, Section as _, SectionError, Service, WhenAllFail};
+
+/// How suitable an instance of a service is. Clients get the most suitable ones that exist, and no others.
+///
+/// So a service never disappears because its health check is wrong, or because its last host is not reachable from here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Readiness {
+    /// The host is up, and the health check does not fail.
+    Ready,
+    /// The health check fails, or the host restarts.
+    Doubtful,
+    /// The host is down.
+    Down,
+}
+
+impl Readiness {
+    /// The readiness of services without a health check on a host. `None` if the host is drained: clients never get these.
+    pub fn of_host(availability: Availability) -> Option<Self> {
+        match availability {
+            Availability::Up => Some(Readiness::Ready),
+            Availability::Restarting => Some(Readiness::Doubtful),
+            Availability::Down => Some(Readiness::Down),
+            Availability::Drained => None,
+        }
+    }
+
+    /// The readiness of a service on a host with this readiness. `None` if clients never get it.
+    pub fn of_service(self, service: &Service) -> Option<Self> {
+        self.of_entry(&service.clone().into(), service.health.as_ref())
+    }
+
+    fn of_entry(self, entry: &ServiceEntry, health: Option<&Health>) -> Option<Self> {
+        match health.is_some_and(|health| health.status == HealthStatus::Failing) {
+            _ if entry.drain.is_some() => None,
+            true if entry.when_all_fail == WhenAllFail::Empty => None,
+            true => Some(self.max(Readiness::Doubtful)),
+            false => Some(self),
+        }
+    }
+}
+
+/// A host with what it publishes, and what the registry has for it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CatalogHost {
+    /// The name of the member. For a host outside the cluster, see [`name_of_address`].
+    pub name: NodeName,
+    /// Its addresses, the most suitable one first.
+    pub addresses: Vec<IpAddr>,
+    /// How suitable its services are, apart from their health checks. `None`: an operator drained the host.
+    pub readiness: Option<Readiness>,
+    /// Its services. Those of the registry are last.
+    pub services: HostServices,
+    /// Why the services that it publishes are missing, if they are not valid.
+    pub error: Option<SectionError>,
+    is_outside: bool,
+}
+
+/// An instance as clients see it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CatalogInstance<'a> {
+    /// What its source says.
+    pub entry: &'a ServiceEntry,
+    /// Its id, or `NAME:PORT` if its source gave it none. It is unique on its host.
+    pub id: String,
+    /// Where clients reach it.
+    pub addresses: Vec<IpAddr>,
+    /// The name of the machine at which clients reach it, if it has no addresses.
+    pub host_name: Option<&'a str>,
+    /// The result of the worst check that counts for it. `None` if there is none.
+    pub health: Option<Health>,
+    /// `None` if clients never get it.
+    pub readiness: Option<Readiness>,
+}
+
+impl CatalogHost {
+    /// A host that is up.
+    pub fn new(name: NodeName, addresses: Vec<IpAddr>, services: HostServices) -> Self {
+        CatalogHost { name, addresses, readiness: Some(Readiness::Ready), services, error: None, is_outside: false }
+    }
+
+    /// All hosts with services in a view. A host can occur twice.
+    pub fn ids(view: &View) -> impl Iterator<Item = NodeId> {
+        view.configs.keys().chain(view.registered.keys()).copied()
+    }
+
+    /// A host of a view. `None` if nothing is known about it.
+    pub fn of(view: &View, node: NodeId) -> Option<Self> {
+        let section = view.configs.get(&node).and_then(|signed| signed.config.section(&HostServices::kind()));
+        if !view.configs.contains_key(&node) && !view.registered.contains_key(&node) {
+            return None;
+        }
+        match section.map(|section| HostServices::decode(&section.body)).transpose() {
+            Ok(services) => Self::with_published(view, node, services.unwrap_or_default()),
+            Err(error) => Some(CatalogHost { error: Some(error), ..Self::with_published(view, node, HostServices::default())? }),
+        }
+    }
+
+    /// Like [`of`](Self::of), as if the host had published `services`.
+    pub fn with_published(view: &View, node: NodeId, services: HostServices) -> Option<Self> {
+        let registered = RegistryHost::of(view, node);
+        let mut host = match view.cluster_state.member(node) {
+            Some(member) => Self::of_member(view, member, services),
+            None => Self::outside(node, registered.as_ref()?.address)?,
+        };
+        host.services.add_from_registry(registered.unwrap_or_default().entries);
+        Some(host)
+    }
+
+    fn of_member(view: &View, member: &MemberInfo, services: HostServices) -> Self {
+        let node = member.node;
+        let mut addresses = view.configs.get(&node).and_then(|signed| HostSection::of(&signed.config)).unwrap_or_default().addresses;
+        // A member without the role `host` can have entries in the registry too.
+        if addresses.is_empty() && view.registered.contains_key(&node) && !view.cluster_state.has_failed(node) {
+            let mut seen = BTreeSet::new();
+            addresses = member.addresses.iter().map(|peer| peer.ip()).filter(|ip| !ip.is_unspecified() && seen.insert(*ip)).collect();
+        }
+        CatalogHost { readiness: Readiness::of_host(view.availability(node)), ..Self::new(member.name.clone(), addresses, services) }
+    }
+
+    fn outside(node: NodeId, address: Option<IpAddr>) -> Option<Self> {
+        let name = match address {
+            Some(address) => name_of_address(address),
+            None if node.is_outside() => NodeName::new(&super::names::label(&format!("outside-{node}"))).ok()?,
+            // The member has just left.
+            None => return None,
+        };
+        Some(CatalogHost { is_outside: true, ..Self::new(name, Vec::from_iter(address), HostServices::default()) })
+    }
+
+    /// The name in lists. A host outside the cluster has its address there.
+    pub fn shown_name(&self) -> String {
+        match (self.addresses.first(), self.services.entries.first()) {
+            (Some(address), _) if self.is_outside => address.to_string(),
+            (None, Some(entry)) if self.is_outside => entry.address.clone(),
+            _ => self.name.to_string(),
+        }
+    }
+
+    /// Whether clients should get an instance at the addresses of the host, but it has none.
+    pub fn lacks_address(&self) -> bool {
+        self.addresses.is_empty() && self.instances().any(|instance| instance.readiness.is_some() && instance.entry.address.is_empty())
+    }
+
+    /// All instances, also those that clients do not get.
+    pub fn instances(&self) -> impl Iterator<Item = CatalogInstance<'_>> {
+        let chosen_ids: BTreeSet<&String> = self.services.entries.iter().filter_map(|entry| entry.id.as_ref()).collect();
+        self.services.entries.iter().map(move |entry| {
+            let mut id = entry.key().to_string();
+            while entry.id.is_none() && chosen_ids.contains(&id) {
+                id.push('+');
+            }
+            let addresses = entry.addresses(&self.name, &self.addresses);
+            let host_name = entry.host_name().filter(|_| addresses.is_empty());
+            let health = Health::worst(self.services.host_checks.values().chain(entry.checks.values()));
+            let readiness = self.readiness.and_then(|host| host.of_entry(entry, health.as_ref()));
+            CatalogInstance { entry, id, addresses, host_name, health, readiness }
+        })
+    }
+}
+
+/// The name of a host outside the cluster: `0a000001` for 10.0.0.1.
+pub fn name_of_address(address: IpAddr) -> NodeName {
+    let text = match address {
+        IpAddr::V4(address) => format!("{:08x}", u32::from(address)),
+        IpAddr::V6(address) => format!("{:032x}", u128::from(address)),
+    };
+    NodeName::new(&text).expect("hexadecimal digits are a valid name")
+}

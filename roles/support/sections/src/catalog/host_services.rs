@@ -1,0 +1,75 @@
+//! All services of one host.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::check::CheckState;
+use super::entry::{ServiceEntry, ServiceKey};
+use super::is_default;
+use crate::SectionError;
+use crate::limits::{MAX_CHECKS, MAX_DNS_TAGS, MAX_HOST_CHECKS, MAX_INSTANCES, check_count, short_line};
+
+/// The content of the section `service`. Read and write it through [`Section`](crate::Section), which knows its encodings.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct HostServices {
+    /// The instances. Those without an id are first, and the others are sorted by it.
+    pub entries: Vec<ServiceEntry>,
+    /// The checks that count for all instances, by their ids.
+    #[serde(skip_serializing_if = "is_default")]
+    pub host_checks: BTreeMap<String, CheckState>,
+    /// The drained instances that only the registry has, by the text of their [key](ServiceKey), with the reason.
+    #[serde(skip_serializing_if = "is_default")]
+    pub registry_drains: BTreeMap<String, String>,
+}
+
+impl HostServices {
+    /// A host with these instances.
+    pub fn new(mut entries: Vec<ServiceEntry>) -> Self {
+        // The sort is stable, so instances without an id keep the order of their files.
+        entries.sort_by(|one, other| one.id.cmp(&other.id));
+        HostServices { entries, ..HostServices::default() }
+    }
+
+    /// All checks with their ids.
+    pub fn checks(&self) -> impl Iterator<Item = (&String, &CheckState)> {
+        self.entries.iter().flat_map(|entry| &entry.checks).chain(&self.host_checks)
+    }
+
+    /// Adds the instances of the registry. Those with the same name and port are one, with all their tags. If the host publishes such an
+    /// instance itself, that one counts.
+    pub fn add_from_registry(&mut self, registered: Vec<ServiceEntry>) {
+        if registered.is_empty() {
+            return;
+        }
+        let published = self.entries.len();
+        let mut positions: BTreeMap<ServiceKey, usize> = self.entries.iter().map(ServiceEntry::key).zip(0..).collect();
+        for mut entry in registered {
+            let position = *positions.entry(entry.key()).or_insert(self.entries.len());
+            let Some(known) = self.entries.get_mut(position) else {
+                entry.drain = self.registry_drains.get(&entry.key().to_string()).cloned();
+                self.entries.push(entry);
+                continue;
+            };
+            known.registration = known.registration.take().or(entry.registration);
+            if position >= published {
+                entry.tags.retain(|tag| !known.tags.contains(tag));
+                known.tags.extend(entry.tags);
+            }
+        }
+    }
+
+    pub(crate) fn check_limits(&self) -> Result<(), SectionError> {
+        check_count("services", self.entries.len(), MAX_INSTANCES)?;
+        check_count("checks", self.checks().count(), MAX_CHECKS)?;
+        check_count("checks of the whole host", self.host_checks.len(), MAX_HOST_CHECKS)?;
+        check_count("tags in DNS", self.entries.iter().map(ServiceEntry::dns_tag_count).sum(), MAX_DNS_TAGS)?;
+        let mut seen = BTreeSet::new();
+        match self.entries.iter().find(|entry| !seen.insert(entry.key())) {
+            Some(entry) => Err(SectionError::DuplicateEntry { what: format!("the service {:?}", short_line(&entry.key().to_string())) }),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! The one model of services. Each source produces a [`ServiceEntry`], and each reader gets its instances from a [`CatalogHost`].
+//!
+//! | source | way to the readers |
+//! |---|---|
+//! | host files, `hivemind service`, Consul's API | the role `host` publishes [`HostServices`] |
+//! | the registry | each node that reads services computes a [`RegistryHost`] |
+
+mod change;
+mod check;
+mod entry;
+mod host;
+mod host_services;
+pub mod names;
+mod registry_host;
+mod selector;
+
+pub use change::{Change, ChangeRequest, ChangeResponse, Requester, ServiceRequestError, Target};
+pub use check::{CheckSpec, CheckState, Probe, UrlProbe};
+pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};
+pub use host::{CatalogHost, CatalogInstance, Readiness, name_of_address};
+pub use host_services::HostServices;
+pub use registry_host::RegistryHost;
+pub use selector::{ServiceSelector, ServiceSelectorError};
+
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}

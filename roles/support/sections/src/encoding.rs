@@ -1,0 +1,268 @@
+//! The bytes of the section `service`, and of what the registry adds to a view. Only this file knows them.
+//!
+//! | the services fit | the section is |
+//! |---|---|
+//! | the fields and limits of 0.1.1 | the JSON of 0.1.1 |
+//! | only its limits | the same, and the whole model in the field `model`, which 0.1.1 ignores |
+//! | neither | [`COMPRESSED`], and the JSON of the model with DEFLATE (RFC 1951). 0.1.1 reports it as invalid |
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use hivemind_types::ids::NodeId;
+use hivemind_types::view::View;
+use hivemind_types::wire::codec::SECTION_LIMIT;
+use miniz_oxide::deflate::compress_to_vec;
+use miniz_oxide::inflate::decompress_to_vec_with_limit;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::catalog::{CheckState, HostServices, RegistryHost, ServiceEntry, is_default};
+use crate::limits::{MAX_CHECK_OUTPUT, MAX_SERVICES_TEXT};
+use crate::released::{Instance, InstanceList, RegisteredHost, RegisteredService};
+use crate::{Section, SectionError, Service, ServiceSection};
+
+/// The start of a compressed section, with the number of its format. No JSON starts like this.
+const COMPRESSED: &[u8] = b"\0services 2\0";
+/// The level of compression. Higher ones take much longer, and save little.
+const LEVEL: u8 = 4;
+/// The bytes of a section that stay free for the statuses of checks, which change without a request.
+const RESERVE: usize = 8 << 10;
+/// The size of the instances with an id that 0.1.1 accepts, with the longest outputs.
+const RELEASED_LIST_LIMIT: usize = 112 << 10;
+
+/// A section that 0.1.1 can read.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct PlainSection<'a> {
+    services: Vec<Service>,
+    #[serde(skip_serializing_if = "is_default")]
+    instances: BTreeMap<String, Instance>,
+    #[serde(skip_serializing_if = "is_default")]
+    checks: BTreeMap<String, CheckState>,
+    /// The kind of the check of each of `services` that has one.
+    #[serde(skip_serializing_if = "is_default")]
+    check_kinds: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    model: Option<Cow<'a, HostServices>>,
+}
+
+impl PlainSection<'_> {
+    /// All that the fields of 0.1.1 can say about these services.
+    fn new(host: &HostServices) -> Self {
+        let InstanceList { instances, checks } = host.into();
+        let plain = host.entries.iter().filter(|entry| entry.is_service());
+        let check_kinds = plain.filter_map(|entry| Some(entry.checks.values().next()?.kind.clone())).collect();
+        PlainSection { services: ServiceSection::from(host).services, instances, checks, check_kinds, model: None }
+    }
+
+    fn into_model(self) -> Result<HostServices, SectionError> {
+        if let Some(model) = self.model {
+            return Ok(model.into_owned());
+        }
+        let section = ServiceSection { services: self.services };
+        section.check()?;
+        let list = InstanceList { instances: self.instances, checks: self.checks };
+        list.check()?;
+        let mut plain: Vec<ServiceEntry> = section.services.into_iter().map(ServiceEntry::from).collect();
+        for (check, kind) in plain.iter_mut().flat_map(|entry| entry.checks.values_mut()).zip(self.check_kinds) {
+            check.kind = kind;
+        }
+        let mut host = HostServices::from(list);
+        host.entries.splice(..0, plain);
+        Ok(host)
+    }
+}
+
+fn to_json(value: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("a section consists of strings, numbers and lists")
+}
+
+fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, SectionError> {
+    serde_json::from_slice(bytes).map_err(|error| SectionError::from_json(&error))
+}
+
+fn within(limit: usize, what: &'static str, bytes: Vec<u8>) -> Result<Vec<u8>, SectionError> {
+    if bytes.len() > limit {
+        return Err(SectionError::TooLarge { what, size: bytes.len(), max: limit });
+    }
+    Ok(bytes)
+}
+
+fn compress(json: &[u8]) -> Vec<u8> {
+    [COMPRESSED, &compress_to_vec(json, LEVEL)].concat()
+}
+
+impl HostServices {
+    /// Checks that a host can publish these services, whatever their checks find.
+    ///
+    /// # Errors
+    /// The first limit that they exceed.
+    pub fn check_size(&self) -> Result<(), SectionError> {
+        self.check()?;
+        for entry in &self.entries {
+            within(SECTION_LIMIT, "one service", to_json(entry))?;
+        }
+        let json = to_json(&self.with_outputs(""));
+        // Most hosts never need the compressor, or its memory.
+        if json.len() > SECTION_LIMIT - RESERVE {
+            let json = within(MAX_SERVICES_TEXT, "the text of all services", json)?;
+            within(SECTION_LIMIT - RESERVE, "the compressed text of all services", compress(&json))?;
+        }
+        Ok(())
+    }
+
+    /// Whether 0.1.1 accepts as many services, whatever their checks find.
+    pub fn is_within_released_limits(&self) -> bool {
+        let longest = self.with_outputs(&" ".repeat(MAX_CHECK_OUTPUT));
+        self.encode_plain().is_ok() && to_json(&InstanceList::from(&longest)).len() <= RELEASED_LIST_LIMIT
+    }
+
+    /// Whether the fields of 0.1.1 say all about these services.
+    pub fn has_only_released_options(&self) -> bool {
+        PlainSection::new(self).into_model().as_ref() == Ok(self)
+    }
+
+    fn with_outputs(&self, output: &str) -> Self {
+        let mut copy = self.clone();
+        for check in copy.entries.iter_mut().flat_map(|entry| entry.checks.values_mut()).chain(copy.host_checks.values_mut()) {
+            output.clone_into(&mut check.health.output);
+        }
+        copy
+    }
+
+    fn encode_plain(&self) -> Result<Vec<u8>, SectionError> {
+        let is_complete = PlainSection::new(self).into_model()? == *self;
+        let section = PlainSection { model: (!is_complete).then_some(Cow::Borrowed(self)), ..PlainSection::new(self) };
+        within(SECTION_LIMIT, "the section", to_json(&section))
+    }
+
+    fn encode_compressed(&self) -> Result<Vec<u8>, SectionError> {
+        let json = within(MAX_SERVICES_TEXT, "the text of all services", to_json(self))?;
+        within(SECTION_LIMIT, "the section", compress(&json))
+    }
+}
+
+impl Section for HostServices {
+    const KIND: &'static str = ServiceSection::KIND;
+
+    fn check(&self) -> Result<(), SectionError> {
+        self.check_limits()
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        // The statuses of checks must reach the readers, also if their explanations do not fit.
+        let without_outputs = |_| compress(&to_json(&self.with_outputs("")));
+        self.encode_plain().or_else(|_| self.encode_compressed()).unwrap_or_else(without_outputs)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
+        let mut host: HostServices = match bytes.strip_prefix(COMPRESSED) {
+            Some(compressed) => {
+                let json = decompress_to_vec_with_limit(compressed, MAX_SERVICES_TEXT);
+                from_json(&json.map_err(|error| SectionError::Decode(error.to_string()))?)?
+            }
+            None => from_json::<PlainSection<'static>>(bytes)?.into_model()?,
+        };
+        host.check()?;
+        // A host cannot speak for the registry.
+        for entry in &mut host.entries {
+            entry.registration = None;
+        }
+        Ok(host)
+    }
+}
+
+/// A value of [`View::registered`].
+#[derive(Serialize, Deserialize)]
+struct EncodedRegistryHost {
+    #[serde(flatten)]
+    released: RegisteredHost,
+    /// Missing if the released fields say all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    model: Option<Vec<ServiceEntry>>,
+}
+
+impl RegistryHost {
+    /// What the registry has for a host of the view.
+    pub fn of(view: &View, node: NodeId) -> Option<Self> {
+        let EncodedRegistryHost { released, model } = from_json(view.registered.get(&node)?).ok()?;
+        let entries = model.unwrap_or_else(|| released.services.into_iter().map(ServiceEntry::from).collect());
+        Some(RegistryHost::new(released.address, released.revision, entries))
+    }
+
+    /// Encodes the value for the view.
+    pub fn encode(self) -> Vec<u8> {
+        let convert =
+            |entry: &ServiceEntry| Some(RegisteredService { service: entry.to_service()?, registration: entry.registration.clone()? });
+        let services: Vec<RegisteredService> = self.entries.iter().filter_map(convert).collect();
+        let is_complete = services.iter().cloned().map(ServiceEntry::from).collect::<Vec<_>>() == self.entries;
+        let released = RegisteredHost { address: self.address, revision: self.revision, services };
+        to_json(&EncodedRegistryHost { released, model: (!is_complete).then_some(self.entries) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_types::keys::hash;
+
+    use super::*;
+    use crate::catalog::CheckSpec;
+    use crate::{Health, HealthStatus};
+
+    fn random_text(number: u16, salt: u8, bytes: usize) -> String {
+        hash(&[&number.to_be_bytes(), &[salt]]).0[..bytes].iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    /// An instance as a scheduler of containers registers it for Traefik.
+    fn container(number: u16) -> ServiceEntry {
+        let id = format!("_nomad-task-{}-app{number}-http", random_text(number, 0, 16));
+        let router = format!("traefik.http.routers.app{number}");
+        let mut entry = ServiceEntry::new(&format!("app{number}"), number.wrapping_mul(7919));
+        entry.tags = vec![
+            "traefik.enable=true".to_owned(),
+            format!("{router}.rule=Host(`app{number}.example.org`)"),
+            format!("{router}.entrypoints=websecure"),
+            format!("{router}.tls.certresolver=acme"),
+        ];
+        let health = Health { status: HealthStatus::Failing, output: "no answer".to_owned() };
+        entry.checks.insert(format!("_nomad-check-{}", random_text(number, 1, 20)), CheckSpec::default().state(id.clone(), health));
+        entry.id = Some(id);
+        entry
+    }
+
+    #[test]
+    fn a_thousand_containers_fit_into_a_section_whatever_their_checks_print() {
+        let mut host = HostServices::new((0..1000).map(container).collect());
+        assert_eq!(host.check_size(), Ok(()));
+        assert!(HostServices::decode(&host.encode()).unwrap() == host);
+        for (number, check) in (0..).zip(host.entries.iter_mut().flat_map(|entry| entry.checks.values_mut())) {
+            check.health.output = (2..5).map(|salt| random_text(number, salt, 32)).collect();
+        }
+        let bytes = host.encode();
+        assert!(bytes.len() <= SECTION_LIMIT);
+        assert!(HostServices::decode(&bytes).unwrap() == host.with_outputs(""));
+        assert_eq!(InstanceList::decode(&bytes).unwrap().instances.len(), 1000);
+    }
+
+    #[test]
+    fn a_released_reader_finds_instances_with_new_options_at_their_addresses() {
+        let mut tagged = ServiceEntry::new("node_exporter", 9100);
+        tagged.tags = vec!["v1.2".to_owned(), "blue".to_owned()];
+        let elsewhere = ServiceEntry { address: "192.0.2.7".to_owned(), ..ServiceEntry::new("db", 5432) };
+        let host = HostServices::new(vec![tagged, elsewhere]);
+        let bytes = host.encode();
+        assert_eq!(from_json::<ServiceSection>(&bytes).unwrap().services, [Service::new("node-exporter", 9100).tag("blue")]);
+        assert_eq!(from_json::<InstanceList>(&bytes).unwrap().instances["db:5432"].address, "192.0.2.7");
+        assert_eq!(HostServices::decode(&bytes), Ok(host));
+        assert_eq!(HostServices::new(vec![ServiceEntry::new("web", 80)]).encode(), br#"{"services":[{"name":"web","port":80}]}"#);
+    }
+
+    #[test]
+    fn a_damaged_or_inflated_section_is_rejected() {
+        let inflated = compress(format!("{{{}}}", " ".repeat(MAX_SERVICES_TEXT)).as_bytes());
+        for bytes in [&inflated[..], &inflated[..100], COMPRESSED] {
+            assert!(matches!(HostServices::decode(bytes), Err(SectionError::Decode(_))));
+        }
+    }
+}
