@@ -40,12 +40,12 @@ impl Apply<Option<ServiceInstances>> for HaproxyFile {
 
 /// The text of the file. A service without instances has an empty backend: HAProxy refuses the whole file if a frontend uses a missing one.
 fn config(services: &[String], instances: &ServiceInstances) -> String {
-    let (mut text, served) = ("# Written by hivemind. Changes are overwritten.\n".to_owned(), instances.served());
+    let mut text = "# Written by hivemind. Changes are overwritten.\n".to_owned();
     for service in services {
         text += &format!("\nbackend hivemind_{service}\n");
-        for instance in served.iter().filter(|instance| instance.service == *service) {
+        for (number, instance) in (1..).zip(instances.served_among(service, |_| true)) {
             let (host, address, weight) = (&instance.host, instance.address, instance.weight);
-            text += &format!("  server {host}-{} {address} weight {weight}\n", address.port());
+            text += &format!("  server {host}-{number} {address} weight {weight}\n");
         }
     }
     text

@@ -89,7 +89,7 @@ fn services_are_answered_although_the_registry_is_larger_than_all_copies_of_tabl
 fn each_of_many_entries_that_dns_cannot_have_is_a_problem_and_the_others_are_answered() {
     let (voter, _daemon, port) = dns_voter();
     for number in 10..50 {
-        send(&voter, "PUT", &format!("/srv/dm/bad{number}"), &instance(&format!("bad{number}"), "http://db.example.org/"));
+        send(&voter, "PUT", &format!("/srv/dm/bad{number}"), &instance(&format!("bad{number}"), "redis://db.example.org/"));
     }
     for name in ["first", "again"] {
         send(&voter, "PUT", &format!("/srv/dm/{name}"), &instance(name, "http://192.0.2.9/"));

@@ -68,7 +68,7 @@ impl Site {
     }
 
     fn get(&self, path: &str) -> Value {
-        serde_json::from_str(&send(&self.host, "GET", path, "")).unwrap()
+        serde_json::from_str(send(&self.host, "GET", path, "").split_once("\r\n\r\n").unwrap().1).unwrap()
     }
 
     /// Adds an instance with a tag, metadata, a weight and, except in the registry, a check that waits for reports.
@@ -239,7 +239,7 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
     for (name, sources) in &services {
         let deleted = run(&site.host, &format!("service delete {name}"));
         assert_eq!(deleted.status == 0, sources.iter().copied().any(is_registered), "{deleted:?}");
-        assert!(deleted.status == 0 || deleted.stderr.contains("remove it there"), "{deleted:?}");
+        assert_eq!(deleted.stderr.contains("remove it there"), !sources.iter().copied().all(is_registered), "{deleted:?}");
     }
     expect(&READERS, &|_, source| !is_registered(source));
     let _context = runtime.enter();

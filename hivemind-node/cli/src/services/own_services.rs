@@ -230,15 +230,14 @@ fn keys(args: &ServiceArgs) -> Value {
 
 async fn remove(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
     let result = change(client, service, "remove").await?;
+    print_warning(&result, printer);
     printer.result(&result, |result| format!("removed {}\n", names(result)))
 }
 
 async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Label>, wait: bool, printer: &Printer) -> Result<(), CliError> {
     let body = DrainBody { reason: reason.map(ToString::to_string) };
     let result: ServiceChangeResult = client.post(&service.path("drain"), &body).await?;
-    if let Some(warning) = &result.warning {
-        printer.note(&format!("warning: {warning}"));
-    }
+    print_warning(&result, printer);
     wait_for_clients(wait, printer).await;
     printer
         .result(&result, |result| format!("drained {}: clients do not get it until `hivemind service resume {service}`\n", names(result)))
@@ -263,6 +262,12 @@ async fn report(
 
 async fn change(client: &ApiClient, service: &ServiceChoice, action: &str) -> Result<ServiceChangeResult, CliError> {
     client.post(&service.path(action), &json!({})).await
+}
+
+fn print_warning(result: &ServiceChangeResult, printer: &Printer) {
+    if let Some(warning) = &result.warning {
+        printer.note(&format!("warning: {warning}"));
+    }
 }
 
 fn names(result: &ServiceChangeResult) -> String {

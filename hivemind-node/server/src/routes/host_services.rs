@@ -210,6 +210,10 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
     });
     let unknown = |_| ApiError::new(OutcomeUnknown, "the outcome is unknown, maybe because of a slow disk; list the services");
     let response = timeout_at(request.deadline, registry.change(to_host)).await.map_err(unknown)?.map_err(refusal)?;
+    if !response.remaining.is_empty() {
+        let remaining: Vec<String> = response.remaining.iter().map(ToString::to_string).collect();
+        warning = Some(format!("a host file or the registry still has {}; remove it there", remaining.join(", ")));
+    }
     let concerned: Vec<String> = response.concerned.iter().map(ToString::to_string).collect();
     if let Some(change) = logged_name(&change).filter(|_| !dry_run && by == Addressing::Name) {
         tracing::info!(services = concerned.join(","), change, "changed the services of this host over HTTP");

@@ -52,6 +52,7 @@ pub(super) struct Effects {
     /// Whether a new service without an id has something that 0.1.1 cannot read.
     pub(super) has_new_options: bool,
     pub(super) concerned: Vec<ServiceSelector>,
+    pub(super) remaining: Vec<ServiceSelector>,
 }
 
 pub(super) struct Draft<'a> {
@@ -242,6 +243,9 @@ impl Draft<'_> {
             self.effects.not_in_files.push(entry.key());
             return Err(Conflict(format!("`{}` is defined in {place}; remove it there", entry.key())));
         }
+        let removed_keys: BTreeSet<ServiceKey> = removed.iter().map(ServiceEntry::key).collect();
+        let remaining = selected.iter().flatten().filter(|(_, entry)| !removed_keys.contains(&entry.key()));
+        self.effects.remaining.extend(remaining.map(|(_, entry)| ServiceSelector::from(entry)));
         for entry in &removed {
             self.effects.registrations.drains.remove(&entry.key());
             self.effects.concerned.push(entry.into());

@@ -137,6 +137,7 @@ impl OwnServices {
         let mut effects = self.draft(request, watch).await?;
         let tables = self.check_effects(request, &effects, watch).await?;
         response.concerned = std::mem::take(&mut effects.concerned);
+        response.remaining = std::mem::take(&mut effects.remaining);
         if request.dry_run {
             return Ok(response);
         }

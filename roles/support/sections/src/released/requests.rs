@@ -117,7 +117,7 @@ async fn call_both(
     }
     let InstanceResponse { list, seq } =
         ids(InstanceRequest { changes, grants: request.requester.grants, dry_run: request.dry_run }).await?;
-    Ok(ChangeResponse { concerned, seq, services: list.into() })
+    Ok(ChangeResponse { concerned, seq, services: list.into(), ..ChangeResponse::default() })
 }
 
 fn by_name(request: &ChangeRequest) -> Option<ServiceRequest> {
