@@ -17,7 +17,8 @@ const SHAPES: [&str; 9] = [
 const PARTIAL_READS: [&str; 3] = ["ServiceSection::decode", "ServiceSection::of", "ServiceSection::published"];
 
 /// The files that define, export or convert them.
-const EDGE: [&str; 6] = [
+const EDGE: [&str; 7] = [
+    "hivemind-node/api/src/legacy.rs",
     "roles/host/src/file/mod.rs",
     "roles/host/src/file/released.rs",
     "roles/host/src/services/store.rs",

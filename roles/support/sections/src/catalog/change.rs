@@ -66,7 +66,7 @@ pub struct Requester {
 pub struct ChangeRequest {
     /// The changes, in their order.
     pub changes: Vec<Change>,
-    /// The client.
+    /// The client that sent it.
     pub requester: Requester,
     /// Whether to only check the request.
     pub dry_run: bool,

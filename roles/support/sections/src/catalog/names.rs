@@ -75,7 +75,7 @@ impl ServiceNames {
         names
     }
 
-    /// All names.
+    /// The names of both kinds.
     pub fn iter(&self) -> impl Iterator<Item = &String> {
         self.with_addresses.iter().chain(&self.only_srv)
     }

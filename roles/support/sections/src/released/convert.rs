@@ -31,27 +31,27 @@ impl From<RegisteredService> for ServiceEntry {
     }
 }
 
-pub(super) fn service_with_health(entry: &ServiceEntry, health: Option<Health>) -> Service {
-    Service {
-        name: entry.label(),
-        port: entry.port,
-        tags: entry.label_tags(),
-        weight: entry.valid_weight(),
-        health,
-        when_all_fail: entry.when_all_fail,
-        drained: entry.drain.is_some(),
-        drain_reason: entry.drain.as_deref().and_then(|reason| Label::new(reason).ok()),
-    }
-}
-
 impl ServiceEntry {
+    pub(super) fn to_service_with(&self, health: Option<Health>) -> Service {
+        Service {
+            name: self.label(),
+            port: self.port,
+            tags: self.label_tags(),
+            weight: self.valid_weight(),
+            health,
+            when_all_fail: self.when_all_fail,
+            drained: self.drain.is_some(),
+            drain_reason: self.drain.as_deref().and_then(|reason| Label::new(reason).ok()),
+        }
+    }
+
     /// Whether its released shape is a [`Service`]. Otherwise it is an [`Instance`].
     pub(crate) fn is_service(&self) -> bool {
         self.id.is_none() && self.address.is_empty()
     }
 
     pub(crate) fn to_service(&self) -> Option<Service> {
-        self.is_service().then(|| service_with_health(self, Health::worst(self.checks.values())))
+        self.is_service().then(|| self.to_service_with(Health::worst(self.checks.values())))
     }
 }
 
@@ -129,7 +129,7 @@ impl From<CheckDefinition> for CheckSpec {
 }
 
 impl CheckDefinition {
-    /// A check of the catalog in this shape. One that runs a program becomes one that waits for reports, and so fails.
+    /// A check of the catalog in this shape. A check with a program then waits for reports, and so fails.
     pub fn of(key: &CheckKey, check: &CheckSpec) -> Self {
         let CheckSpec { name, notes, probe, interval, timeout, failures, successes, first_status, remove_after, .. } = check.clone();
         let UrlProbe { url, method, headers, accepts_any_certificate, .. } = match probe {

@@ -9,7 +9,6 @@ use hivemind_types::wire::access::CredentialId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::convert::service_with_health;
 use crate::catalog::{CheckState, HostServices, ServiceEntry, names};
 use crate::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST, check_count};
 use crate::{Health, Section, SectionError, Service, ServiceSection};
@@ -96,7 +95,7 @@ impl InstanceList {
     pub fn services(&self) -> impl Iterator<Item = (&String, &Instance, Service)> {
         self.instances.iter().map(|(id, instance)| {
             let health = Health::worst(self.checks_of(id).map(|(_, check)| check));
-            (id, instance, service_with_health(&instance.to_entry(id), health))
+            (id, instance, instance.to_entry(id).to_service_with(health))
         })
     }
 
