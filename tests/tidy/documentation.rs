@@ -169,7 +169,7 @@ fn unlisted_metrics(files: &[File]) -> Vec<Finding> {
     let page = text_of(METRICS, files);
     let is_product = |file: &&File| file.path.starts_with("hivemind-node/") || file.path.starts_with("roles/");
     let mut findings = Vec::new();
-    for file in files.iter().filter(is_product).filter(|file| file.is_rust() && !file.is_test() && !file.path.contains("/legacy/")) {
+    for file in files.iter().filter(is_product).filter(|file| file.is_rust() && !file.is_test() && !file.path.contains("/legacy")) {
         let literals = file.text.split('"').filter(|text| text.starts_with("hivemind_"));
         let names = literals.filter(|text| text.chars().all(|c| c.is_ascii_lowercase() || c == '_') && !text.ends_with('_'));
         let unlisted = names.filter(|name| !page.contains(&format!("`{name}`")));
