@@ -292,6 +292,11 @@ fn a_grant_reaches_only_instances_with_an_id_and_never_runs_a_program() {
     assert!(refused.status == 1 && refused.stderr.contains("allow_exec"), "{refused:?}");
 
     site.run("service create my_web --port 1 --id a --check-timeout 30 -- /bin/true");
+    let taken = json!({ "ID": "a", "Name": "my_web", "Port": 9 }).to_string();
+    for (path, body) in [("register", taken.as_str()), ("deregister/my-web:8003", "")] {
+        let response = blocking_http::send(site.consul, &format!("PUT /v1/agent/service/{path}"), "", body).unwrap();
+        assert!(response.starts_with("HTTP/1.1 403"), "{response}");
+    }
     let http = format!("--check http://{}/v1/status/peers --check-timeout 30 --check-header Accept:*/* --check-method get", site.consul);
     site.run(&format!("service create my_web --port 2 --id b {http} --check-body 127 --check-successes 2"));
     site.run(&format!("service create other_web --port 3 --id c {http} --check-body absent --check-failures 1 --when-all-fail all"));

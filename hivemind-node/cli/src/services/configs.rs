@@ -60,10 +60,10 @@ struct ServiceList {
 
 pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
     let mut services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
-    if let Some(name) = &args.name.as_deref().map(names::label) {
-        services.services.retain(|listed| listed.detail.instance.name == *name);
+    if let Some(name) = &args.name {
+        services.services.retain(|listed| names::selects(name, listed.written_name()));
         services.former.retain_mut(|host| {
-            host.services.retain(|service| service == name);
+            host.services.retain(|service| names::is_same_service(name, service));
             !host.services.is_empty()
         });
         if services.services.is_empty() && services.former.is_empty() && services.complete {

@@ -98,10 +98,11 @@ pub struct ServiceChoice {
 
 impl ServiceChoice {
     fn path(&self, action: &str) -> String {
-        self.id.as_ref().map_or_else(
-            || format!("{PATH}/{self}/{action}"),
-            |id| format!("{INSTANCES}/{}/{action}", percent_encoded(id).replace('/', "%2F")),
-        )
+        let segment = |text: &str| percent_encoded(text).replace('/', "%2F");
+        match &self.id {
+            Some(id) => format!("{INSTANCES}/{}/{action}", segment(id)),
+            None => format!("{PATH}/{}/{action}", segment(&self.to_string()).replace("%3A", ":")),
+        }
     }
 }
 

@@ -203,17 +203,20 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
     to_host.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let mut warning = None;
     to_host.in_registry = in_registry(request, &view, &change).await.unwrap_or_else(|error| {
-        if matches!(change, Change::Drain(_, Some(_))) {
-            warning = Some(format!("cannot read the registry: {error}; if it has this service on this host too, repeat the command later"));
+        if matches!(change, Change::Drain(_, Some(_)) | Change::Remove(_)) {
+            warning = Some(format!("cannot read the registry: {error}; if it has this service on this host, repeat the command later"));
         }
         RegistryHost::of(&view, view.node).unwrap_or_default().entries
     });
     let unknown = |_| ApiError::new(OutcomeUnknown, "the outcome is unknown, maybe because of a slow disk; list the services");
-    let response = timeout_at(request.deadline, registry.change(to_host)).await.map_err(unknown)?.map_err(refusal)?;
-    if !response.remaining.is_empty() {
-        let remaining: Vec<String> = response.remaining.iter().map(ToString::to_string).collect();
-        warning = Some(format!("a host file or the registry still has {}; remove it there", remaining.join(", ")));
-    }
+    let mut response = match (timeout_at(request.deadline, registry.change(to_host)).await.map_err(unknown)?, &warning) {
+        (Err(ServiceRequestError::NotFound(error)), Some(warning)) => {
+            return Err(ApiError::new(NotFound, format!("{error}. But it {warning}")));
+        }
+        (response, _) => response.map_err(refusal)?,
+    };
+    response.warnings.extend(warning);
+    let warning = (!response.warnings.is_empty()).then(|| response.warnings.join(". "));
     let concerned: Vec<String> = response.concerned.iter().map(ToString::to_string).collect();
     if let Some(change) = logged_name(&change).filter(|_| !dry_run && by == Addressing::Name) {
         tracing::info!(services = concerned.join(","), change, "changed the services of this host over HTTP");

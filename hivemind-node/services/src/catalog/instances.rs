@@ -52,8 +52,7 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
         // The key is part of a cursor, which is short.
         key += &format!("/{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(id));
     }
-    let checks =
-        host.services.host_checks.iter().chain(&entry.checks).map(|(id, check)| (id.clone(), report_json(&check.health))).collect();
+    let checks = host.services.checks_of(entry).map(|(id, check)| (id.clone(), report_json(&check.health))).collect();
     let identity = InstanceIdentity { id: found.id, all_tags: entry.tags.clone(), meta: entry.meta.clone(), checks };
     let mut listed = ListedInstance::from(InstanceDetail { instance, reason: None, identity: Some(identity) });
     listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());

@@ -27,8 +27,9 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
         return Err(ClientError::Unsupported.into());
     }
     let mut change = ChangeRequest::new(changes);
-    // A client that may drain the whole host may also change the services from other sources.
-    change.requester.is_limited = grants.as_ref().is_some_and(|grants| !grants.allow_registration("*"));
+    // A client that may drain the whole host may also drain the services from other sources. It cannot delete them.
+    let removes = change.changes.iter().any(|change| matches!(change, Change::Remove(_)));
+    change.requester.is_limited = removes || grants.as_ref().is_some_and(|grants| !grants.allow_registration("*"));
     change.requester.grants = grants;
     change.in_registry = RegistryHost::of(&view, view.node).unwrap_or_default().entries;
     change.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);

@@ -52,7 +52,7 @@ pub(super) struct Effects {
     /// Whether a new service without an id has something that 0.1.1 cannot read.
     pub(super) has_new_options: bool,
     pub(super) concerned: Vec<ServiceSelector>,
-    pub(super) remaining: Vec<ServiceSelector>,
+    pub(super) warnings: Vec<String>,
 }
 
 pub(super) struct Draft<'a> {
@@ -97,7 +97,11 @@ impl Draft<'_> {
         let selected: Vec<_> = match target {
             Target::Named(name) => {
                 let mut seen = BTreeSet::new();
-                all().filter(|(_, entry)| name.selects(&entry.name, entry.port) && seen.insert(entry.key())).collect()
+                all()
+                    .filter(|(source, entry)| {
+                        name.selects(&entry.name, entry.port) && seen.insert((entry.key(), *source == Source::Registry))
+                    })
+                    .collect()
             }
             Target::Id(id) => {
                 let has_shown_id = |entry: &ServiceEntry| entry.id.is_none() && entry.key().to_string() == id.trim_end_matches('+');
@@ -115,7 +119,7 @@ impl Draft<'_> {
     fn authorize(&self, source: Source, entry: &ServiceEntry) -> Result<(), ServiceRequestError> {
         if source != Source::WithId && self.request.requester.is_limited {
             return Err(Forbidden(format!(
-                "`{}` was not registered with an id, so this needs the right admin",
+                "`{}` was not registered with an id, so only `hivemind service` with the right admin can change it",
                 ServiceSelector::from(entry)
             )));
         }
@@ -193,8 +197,15 @@ impl Draft<'_> {
         if entry.id.as_ref().is_none_or(String::is_empty) || entry.name.is_empty() {
             return Err(Invalid("a service needs an id and a name".to_owned()));
         }
-        for concerned in self.effects.registrations.entry(&entry.key()).into_iter().chain([&entry]) {
-            self.authorize(Source::WithId, concerned)?;
+        self.authorize(Source::WithId, &entry)?;
+        if let Some(former) = self.effects.registrations.entry(&entry.key()) {
+            self.authorize(Source::WithId, former)?;
+            // A program gets the name and the port in its environment.
+            if ServiceSelector::from(former) != ServiceSelector::from(&entry) {
+                let service = Some(entry.key());
+                let mut checks = self.effects.registrations.with_id.checks.iter().filter(|(key, _)| key.service == service);
+                checks.try_for_each(|(_, check)| self.authorize_probe(check))?;
+            }
         }
         if self.in_files.entries.iter().any(|other| other.id == entry.id) {
             self.effects.not_in_files.push(entry.key());
@@ -233,19 +244,18 @@ impl Draft<'_> {
                 }
             }
         }
-        if removed.is_empty() {
-            let (source, entry) = selected?.swap_remove(0);
-            let place = match &entry.registration {
-                _ if source == Source::Files => "a host file".to_owned(),
-                Some(registration) => format!("the registry, as /{}", registration.entry),
-                None => "the registry".to_owned(),
-            };
-            self.effects.not_in_files.push(entry.key());
-            return Err(Conflict(format!("`{}` is defined in {place}; remove it there", entry.key())));
-        }
         let removed_keys: BTreeSet<ServiceKey> = removed.iter().map(ServiceEntry::key).collect();
-        let remaining = selected.iter().flatten().filter(|(_, entry)| !removed_keys.contains(&entry.key()));
-        self.effects.remaining.extend(remaining.map(|(_, entry)| ServiceSelector::from(entry)));
+        let mut remaining =
+            selected.iter().flatten().filter(|(source, entry)| *source == Source::Registry || !removed_keys.contains(&entry.key()));
+        match remaining.next() {
+            Some((source, entry)) if removed.is_empty() => {
+                self.effects.not_in_files.push(entry.key());
+                return Err(Conflict(why_it_stays(*source, entry)));
+            }
+            Some((source, entry)) => self.effects.warnings.push(why_it_stays(*source, entry)),
+            None if removed.is_empty() => return selected.map(drop),
+            None => {}
+        }
         for entry in &removed {
             self.effects.registrations.drains.remove(&entry.key());
             self.effects.concerned.push(entry.into());
@@ -257,7 +267,9 @@ impl Draft<'_> {
         for (source, entry) in self.select(target)? {
             let Registrations { drains, registry_drains, .. } = &mut self.effects.registrations;
             let key = entry.key();
-            self.effects.concerned.push((&entry).into());
+            if source != Source::Registry || !self.effects.concerned.contains(&(&entry).into()) {
+                self.effects.concerned.push((&entry).into());
+            }
             let Some(reason) = reason else {
                 drains.remove(&key);
                 if entry.id.is_none() {
@@ -265,6 +277,11 @@ impl Draft<'_> {
                 }
                 continue;
             };
+            if source == Source::Registry && self.request.needs_released_format {
+                self.effects
+                    .warnings
+                    .push(format!("`{key}` is in the registry, so nodes with version 0.1.1 still serve it; delete its entry"));
+            }
             // The files of other instances have room for a label.
             let label: String = reason.replace(char::is_control, " ").chars().take(Label::MAX_LEN).collect();
             self.effects.grows |= label != reason;
@@ -349,6 +366,15 @@ impl Draft<'_> {
         self.authorize_checks(Some(service))?;
         self.effects.registrations.clear_checks(service);
         Ok(())
+    }
+}
+
+fn why_it_stays(source: Source, entry: &ServiceEntry) -> String {
+    let key = entry.key();
+    match &entry.registration {
+        Some(registration) => format!("`{key}` is defined in the registry, as /{}; remove it there", registration.entry),
+        None if source == Source::Registry => format!("`{key}` was drained as an instance of the registry; resume it to end that"),
+        None => format!("`{key}` is defined in a host file; remove it there"),
     }
 }
 

@@ -137,18 +137,18 @@ impl OwnServices {
         let mut effects = self.draft(request, watch).await?;
         let tables = self.check_effects(request, &effects, watch).await?;
         response.concerned = std::mem::take(&mut effects.concerned);
-        response.remaining = std::mem::take(&mut effects.remaining);
+        response.warnings = std::mem::take(&mut effects.warnings);
+        response.warnings.extend(self.store.damage.clone());
         if request.dry_run {
             return Ok(response);
         }
         if let Some(tables) = tables {
             self.registered_file.store(&tables, watch).await?;
         }
-        let ends_problem = self.store.lost_drains.is_some() && matches!(request.changes[..], [Change::Drain(..)]);
+        let ends_problem = self.store.lost_drains.is_some() && matches!(request.changes[..], [Change::Drain(Target::Named(_), _)]);
         self.commit(effects).await?;
         if ends_problem {
-            self.store.save_reports(&self.registrations, &self.reports).await?;
-            self.store.lost_drains = None;
+            self.store.replace_lost_drains(&self.registrations, &self.reports).await?;
             self.has_changed = true;
         }
         if !request.changes.iter().all(is_by_name) {

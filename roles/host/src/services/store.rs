@@ -198,9 +198,6 @@ impl Store {
         }
         let files = state_files(&registrations, &reports).into_iter().chain([instances_file(&registrations)]);
         store.written = files.map(|(name, bytes)| (name, hash(&[&bytes]))).collect();
-        if store.lost_drains.is_some() {
-            store.written.remove(STATE_FILE);
-        }
         (store, registrations, reports)
     }
 
@@ -225,6 +222,18 @@ impl Store {
         for file in state_files(registrations, reports) {
             self.replace(file).await?;
         }
+        Ok(())
+    }
+
+    /// Overwrites a damaged [`STATE_FILE`], and ends its problem.
+    pub(super) async fn replace_lost_drains(
+        &mut self,
+        registrations: &Registrations,
+        reports: &Reports,
+    ) -> Result<(), ServiceRequestError> {
+        self.written.remove(STATE_FILE);
+        self.save_reports(registrations, reports).await?;
+        self.lost_drains = None;
         Ok(())
     }
 

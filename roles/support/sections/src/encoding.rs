@@ -3,10 +3,9 @@
 //! | the services fit | the section is |
 //! |---|---|
 //! | the fields and limits of 0.1.1 | the JSON of 0.1.1 |
-//! | only its limits | the same, and the whole model in the field `model`, which 0.1.1 ignores |
+//! | only its limits | the same, and each instance with newer options once more in the field `model`, which 0.1.1 ignores |
 //! | neither | [`COMPRESSED`], and the JSON of the model with DEFLATE (RFC 1951). 0.1.1 reports it as invalid |
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use hivemind_types::ids::NodeId;
@@ -34,7 +33,7 @@ const RELEASED_LIST_LIMIT: usize = 112 << 10;
 /// A section that 0.1.1 can read.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct PlainSection<'a> {
+struct PlainSection {
     services: Vec<Service>,
     #[serde(skip_serializing_if = "is_default")]
     instances: BTreeMap<String, Instance>,
@@ -43,23 +42,36 @@ struct PlainSection<'a> {
     /// The kind of the check of each of `services` that has one.
     #[serde(skip_serializing_if = "is_default")]
     check_kinds: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    model: Option<Cow<'a, HostServices>>,
+    #[serde(skip_serializing_if = "is_default")]
+    registry_drains: BTreeMap<String, String>,
+    /// The instances about which the other fields cannot say all, by their positions in `services` and then `instances`.
+    #[serde(skip_serializing_if = "is_default")]
+    model: Vec<(usize, ServiceEntry)>,
 }
 
-impl PlainSection<'_> {
+impl PlainSection {
     /// All that the fields of 0.1.1 can say about these services.
     fn new(host: &HostServices) -> Self {
         let InstanceList { instances, checks } = host.into();
         let plain = host.entries.iter().filter(|entry| entry.is_service());
         let check_kinds = plain.filter_map(|entry| Some(entry.checks.values().next()?.kind.clone())).collect();
-        PlainSection { services: ServiceSection::from(host).services, instances, checks, check_kinds, model: None }
+        PlainSection {
+            services: ServiceSection::from(host).services,
+            instances,
+            checks,
+            check_kinds,
+            registry_drains: host.registry_drains.clone(),
+            model: Vec::new(),
+        }
+    }
+
+    fn parse(bytes: &[u8]) -> Result<Self, SectionError> {
+        // A program that publishes only `services` may use the names of the other fields for something else.
+        from_json(bytes)
+            .or_else(|_| from_json(bytes).map(|ServiceSection { services }| PlainSection { services, ..PlainSection::default() }))
     }
 
     fn into_model(self) -> Result<HostServices, SectionError> {
-        if let Some(model) = self.model {
-            return Ok(model.into_owned());
-        }
         let section = ServiceSection { services: self.services };
         section.check()?;
         let list = InstanceList { instances: self.instances, checks: self.checks };
@@ -70,6 +82,10 @@ impl PlainSection<'_> {
         }
         let mut host = HostServices::from(list);
         host.entries.splice(..0, plain);
+        host.registry_drains = self.registry_drains;
+        for (position, entry) in self.model {
+            *host.entries.get_mut(position).ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? = entry;
+        }
         Ok(host)
     }
 }
@@ -115,7 +131,7 @@ impl HostServices {
     /// Whether 0.1.1 accepts as many services, whatever their checks find.
     pub fn is_within_released_limits(&self) -> bool {
         let longest = self.with_outputs(&" ".repeat(MAX_CHECK_OUTPUT));
-        self.encode_plain().is_ok() && to_json(&InstanceList::from(&longest)).len() <= RELEASED_LIST_LIMIT
+        self.encode_plain().is_some() && to_json(&InstanceList::from(&longest)).len() <= RELEASED_LIST_LIMIT
     }
 
     /// Whether the fields of 0.1.1 say all about these services.
@@ -131,15 +147,20 @@ impl HostServices {
         copy
     }
 
-    fn encode_plain(&self) -> Result<Vec<u8>, SectionError> {
-        let is_complete = PlainSection::new(self).into_model()? == *self;
-        let section = PlainSection { model: (!is_complete).then_some(Cow::Borrowed(self)), ..PlainSection::new(self) };
-        within(SECTION_LIMIT, "the section", to_json(&section))
+    fn encode_plain(&self) -> Option<Vec<u8>> {
+        let released = PlainSection::new(self).into_model().ok()?;
+        // A client can choose an id that the released fields need for something else.
+        if released.entries.len() != self.entries.len() || released.host_checks != self.host_checks {
+            return None;
+        }
+        let incomplete = self.entries.iter().enumerate().filter(|(position, entry)| released.entries[*position] != **entry);
+        let model = incomplete.map(|(position, entry)| (position, entry.clone())).collect();
+        Some(to_json(&PlainSection { model, ..PlainSection::new(self) })).filter(|bytes| bytes.len() <= SECTION_LIMIT)
     }
 
-    fn encode_compressed(&self) -> Result<Vec<u8>, SectionError> {
-        let json = within(MAX_SERVICES_TEXT, "the text of all services", to_json(self))?;
-        within(SECTION_LIMIT, "the section", compress(&json))
+    fn encode_compressed(&self) -> Option<Vec<u8>> {
+        let json = Some(to_json(self)).filter(|json| json.len() <= MAX_SERVICES_TEXT)?;
+        Some(compress(&json)).filter(|bytes| bytes.len() <= SECTION_LIMIT)
     }
 }
 
@@ -152,8 +173,8 @@ impl Section for HostServices {
 
     fn encode(&self) -> Vec<u8> {
         // The statuses of checks must reach the readers, also if their explanations do not fit.
-        let without_outputs = |_| compress(&to_json(&self.with_outputs("")));
-        self.encode_plain().or_else(|_| self.encode_compressed()).unwrap_or_else(without_outputs)
+        let without_outputs = || compress(&to_json(&self.with_outputs("")));
+        self.encode_plain().or_else(|| self.encode_compressed()).unwrap_or_else(without_outputs)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
@@ -162,7 +183,7 @@ impl Section for HostServices {
                 let json = decompress_to_vec_with_limit(compressed, MAX_SERVICES_TEXT);
                 from_json(&json.map_err(|error| SectionError::Decode(error.to_string()))?)?
             }
-            None => from_json::<PlainSection<'static>>(bytes)?.into_model()?,
+            None => PlainSection::parse(bytes)?.into_model()?,
         };
         host.check()?;
         // A host cannot speak for the registry.
@@ -250,7 +271,11 @@ mod tests {
         let mut tagged = ServiceEntry::new("node_exporter", 9100);
         tagged.tags = vec!["v1.2".to_owned(), "blue".to_owned()];
         let elsewhere = ServiceEntry { address: "192.0.2.7".to_owned(), ..ServiceEntry::new("db", 5432) };
-        let host = HostServices::new(vec![tagged, elsewhere]);
+        // These need more than half of the section, so they must not be repeated.
+        let mut others: Vec<ServiceEntry> = (0..150).map(container).collect();
+        others.iter_mut().for_each(|entry| entry.when_all_fail = crate::WhenAllFail::Empty);
+        let mut host = HostServices::new([vec![elsewhere, tagged], others].concat());
+        host.registry_drains.insert("dm:80".to_owned(), String::new());
         let bytes = host.encode();
         assert_eq!(from_json::<ServiceSection>(&bytes).unwrap().services, [Service::new("node-exporter", 9100).tag("blue")]);
         assert_eq!(from_json::<InstanceList>(&bytes).unwrap().instances["db:5432"].address, "192.0.2.7");

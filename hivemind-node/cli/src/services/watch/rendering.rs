@@ -100,7 +100,8 @@ fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, Strin
 
 /// The instances of a service, or those with a tag.
 fn service(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
-    let instances = reader.items(Source::Services, &format!("{}/", names::label(name)))?;
+    let mut instances = reader.items(Source::Services, &format!("{}/", names::label(name)))?;
+    instances.retain(|one| one.get("written_name").unwrap_or(&one["name"]).as_str().is_some_and(|own| names::selects(name, own)));
     let Some(tag) = tag else { return Ok(instances.into()) };
     let wanted = tag.as_str().map_or_else(|| tag.to_string(), str::to_owned);
     let has_tag = |instance: &Value| {

@@ -89,8 +89,8 @@ impl ChangeRequest {
 pub struct ChangeResponse {
     /// The name and port of each instance that was concerned.
     pub concerned: Vec<ServiceSelector>,
-    /// The instances that a removal has selected, but that stay because a host file or the registry defines them.
-    pub remaining: Vec<ServiceSelector>,
+    /// Why clients may still get an instance that the request has selected.
+    pub warnings: Vec<String>,
     /// The version of the host's config that has the changes. Reports by name, and outputs of checks, may follow later.
     pub seq: Seq,
     /// If the request only reads: the services of the host, with the latest results.

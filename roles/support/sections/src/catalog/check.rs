@@ -82,7 +82,7 @@ pub struct CheckState {
     pub name: String,
     /// A longer one.
     pub notes: String,
-    /// The id of its instance. Empty: it counts for all instances of the host.
+    /// The id of its instance. Empty: it counts for all instances with an id.
     pub instance: String,
     /// `http`, `tcp`, `script` or `ttl`.
     pub kind: String,

@@ -89,7 +89,7 @@ impl fmt::Display for ServiceKey {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct CheckKey {
-    /// The instance for which it counts. `None`: all instances of the host.
+    /// The instance for which it counts. `None`: all instances with an id.
     pub service: Option<ServiceKey>,
     /// The id that lists show.
     pub id: String,

@@ -165,7 +165,7 @@ impl CatalogHost {
             }
             let addresses = entry.addresses(&self.name, &self.addresses);
             let host_name = entry.host_name().filter(|_| addresses.is_empty());
-            let health = Health::worst(self.services.host_checks.values().chain(entry.checks.values()));
+            let health = Health::worst(self.services.checks_of(entry).map(|(_, check)| check));
             let readiness = self.readiness.and_then(|host| host.of_entry(entry, health.as_ref()));
             CatalogInstance { entry, id, addresses, host_name, health, readiness }
         })

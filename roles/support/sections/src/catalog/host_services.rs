@@ -15,9 +15,9 @@ use crate::limits::{MAX_CHECKS, MAX_DNS_TAGS, MAX_HOST_CHECKS, MAX_INSTANCES, ch
 #[serde(default)]
 #[non_exhaustive]
 pub struct HostServices {
-    /// The instances. Those without an id are first, and the others are sorted by it.
+    /// The instances. Those without an id or an address are first, and the others are sorted by their ids.
     pub entries: Vec<ServiceEntry>,
-    /// The checks that count for all instances, by their ids.
+    /// The checks that count for all instances with an id, by their ids.
     #[serde(skip_serializing_if = "is_default")]
     pub host_checks: BTreeMap<String, CheckState>,
     /// The drained instances that only the registry has, by the text of their [key](ServiceKey), with the reason.
@@ -28,14 +28,19 @@ pub struct HostServices {
 impl HostServices {
     /// A host with these instances.
     pub fn new(mut entries: Vec<ServiceEntry>) -> Self {
-        // The sort is stable, so instances without an id keep the order of their files.
-        entries.sort_by(|one, other| one.id.cmp(&other.id));
+        // The sort is stable, so the first ones keep the order of their files.
+        entries.sort_by_cached_key(|entry| (!entry.is_service()).then(|| entry.key().to_string()));
         HostServices { entries, ..HostServices::default() }
     }
 
     /// All checks with their ids.
     pub fn checks(&self) -> impl Iterator<Item = (&String, &CheckState)> {
         self.entries.iter().flat_map(|entry| &entry.checks).chain(&self.host_checks)
+    }
+
+    /// The checks that count for an instance. A program can add a check of the whole host, which must not stop the plain services of its operator.
+    pub fn checks_of<'a>(&'a self, entry: &'a ServiceEntry) -> impl Iterator<Item = (&'a String, &'a CheckState)> {
+        self.host_checks.iter().filter(|_| entry.id.is_some()).chain(&entry.checks)
     }
 
     /// Adds the instances of the registry. Those with the same name and port are one, with all their tags. If the host publishes such an

@@ -24,7 +24,13 @@ pub fn parse_name(name: &str) -> Result<String, DnsNameError> {
     Ok(name.to_ascii_lowercase())
 }
 
-/// Whether two texts name the same service.
+/// Whether a client that asks for `wanted` means an instance with the written name `name`. The label of an unusual text says little about
+/// it, so `web*` and names in other scripts find only themselves.
+pub fn selects(wanted: &str, name: &str) -> bool {
+    wanted.eq_ignore_ascii_case(name) || (is_same_service(wanted, name) && parse_name(wanted).is_ok())
+}
+
+/// Whether two names have the same label.
 pub fn is_same_service(one: &str, other: &str) -> bool {
     label(one) == label(other)
 }

@@ -22,7 +22,7 @@ pub struct ServiceSelector {
 impl ServiceSelector {
     /// Whether this selects the service with this name and port.
     pub fn selects(&self, name: &str, port: u16) -> bool {
-        names::is_same_service(&self.name, name) && self.port.is_none_or(|selected| selected == port)
+        names::selects(&self.name, name) && self.port.is_none_or(|selected| selected == port)
     }
 }
 
@@ -72,7 +72,7 @@ impl FromStr for ServiceSelector {
         if name.is_empty() {
             return Err(DnsNameError::EmptyLabel.into());
         }
-        Ok(ServiceSelector { name: names::label(name), port })
+        Ok(ServiceSelector { name: name.to_ascii_lowercase(), port })
     }
 }
 
@@ -88,6 +88,8 @@ mod tests {
         assert!(one.selects("web", 80) && !one.selects("web", 81));
         assert_eq!((web.to_string(), one.to_string()), ("web".to_owned(), "web:80".to_owned()));
         assert!("a.b".parse::<ServiceSelector>().unwrap().selects("A.b", 80));
+        let selects = |wanted: &str, name| wanted.parse::<ServiceSelector>().unwrap().selects(name, 80);
+        assert!(selects("支付", "支付") && !selects("支付", "订单") && !selects("web*", "web") && selects("my-web", "My Web"));
         for invalid in ["", ":80", "web:", "web:0", "web:65536", "web:80:80"] {
             assert!(invalid.parse::<ServiceSelector>().is_err(), "{invalid}");
         }
