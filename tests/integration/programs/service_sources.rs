@@ -221,6 +221,8 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
     // Registrations, drains and reports survive a crash. An id selects one instance of the mixture.
     daemon.kill();
     let _daemon = site.host.start_daemon();
+    site.host.poll(&["services"], |list: &Value| list["total"] == instances.len());
+    blocking_http::until(site.consul, "/v1/agent/services", Value::is_object);
     for source in SOURCES {
         let id = source.id("of_all");
         site.run(&format!("service resume --id {id}"));
