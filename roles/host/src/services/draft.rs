@@ -187,9 +187,9 @@ impl Draft<'_> {
         entry.credential = self.request.requester.credential;
         let text = toml::to_string(&from_keys::<Table>(of_checks)?).map_err(|error| Invalid(error.to_string()))?;
         let checks = parse_checks(entry.clone(), &text).map_err(|errors| invalid_keys(&errors))?.checks;
-        let key = entry.key();
+        // If `put` refuses the client, the whole draft is dropped.
+        self.effects.registrations.clear_checks(&entry.key());
         self.put(entry)?;
-        self.clear_checks(&key)?;
         checks.into_iter().try_for_each(|(key, check)| self.put_check(key, check))
     }
 
@@ -201,10 +201,12 @@ impl Draft<'_> {
         if let Some(former) = self.effects.registrations.entry(&entry.key()) {
             self.authorize(Source::WithId, former)?;
             // A program gets the name and the port in its environment.
-            if ServiceSelector::from(former) != ServiceSelector::from(&entry) {
-                let service = Some(entry.key());
-                let mut checks = self.effects.registrations.with_id.checks.iter().filter(|(key, _)| key.service == service);
-                checks.try_for_each(|(_, check)| self.authorize_probe(check))?;
+            let runs_program =
+                |(key, check): &(CheckKey, CheckSpec)| matches!(check.probe, Probe::Program(_)) && key.service == Some(entry.key());
+            if ServiceSelector::from(former) != ServiceSelector::from(&entry)
+                && self.effects.registrations.with_id.checks.iter().any(runs_program)
+            {
+                return Err(Forbidden("a program checks this instance; to give it another name or port, remove it first".to_owned()));
             }
         }
         if self.in_files.entries.iter().any(|other| other.id == entry.id) {
