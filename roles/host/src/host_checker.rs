@@ -58,16 +58,19 @@ impl HostChecker {
     }
 
     /// Like [`new`](Self::new), for the released shape of a host.
+    #[deprecated(since = "0.1.2", note = "use `new`, which has all options of services")]
     pub fn start(host: HostFile, problems: ProblemReporter) -> Self {
         HostChecker::new(host.into(), problems)
     }
 
     /// Like [`update`](Self::update), for the released shape of a host.
+    #[deprecated(since = "0.1.2", note = "use `update`, which has all options of services")]
     pub fn set(&mut self, host: HostFile) {
         self.update(host.into());
     }
 
     /// Like [`next_sections`](Self::next_sections), but returns the released shape of the host.
+    #[deprecated(since = "0.1.2", note = "use `next_sections`, which has all options of services")]
     pub async fn next(&mut self) -> HostFile {
         let services = self.next_services().await;
         HostFile { service: (&services).into(), ..self.host.file.clone() }

@@ -13,7 +13,8 @@ use crate::catalog::{Change, ChangeRequest, ChangeResponse, CheckKey, Requester,
 use crate::service_registry::{ResponseFuture, ServiceRegistry};
 
 impl ServiceRegistry {
-    /// Creates a registry that calls `handle` for the requests about names. [`with_handler`](Self::with_handler) gets all requests.
+    /// Creates a registry that calls `handle` for the requests about names.
+    #[deprecated(since = "0.1.2", note = "use `with_handler`, which covers the services of all sources")]
     pub fn new<F>(handle: impl Fn(ServiceRequest) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result<Vec<ServiceSelector>, ServiceRequestError>> + Send + 'static,
@@ -29,6 +30,7 @@ impl ServiceRegistry {
 
     /// Lets `handle` carry out the requests about instances with an id.
     #[must_use]
+    #[deprecated(since = "0.1.2", note = "use `with_handler`, which covers the services of all sources")]
     pub fn with_instances(self, handle: impl Fn(InstanceRequest) -> ResponseFuture<InstanceResponse> + Send + Sync + 'static) -> Self {
         let handlers = Arc::new((self, handle));
         ServiceRegistry::with_handler(move |request| {
@@ -37,10 +39,11 @@ impl ServiceRegistry {
         })
     }
 
-    /// Changes or reads the instances with an id. A change survives restarts. [`change`](Self::change) reaches all services.
+    /// Changes or reads the instances with an id. A change survives restarts.
     ///
     /// # Errors
     /// [`ServiceRequestError`]. Nothing was changed.
+    #[deprecated(since = "0.1.2", note = "use `change`, which covers the services of all sources")]
     pub async fn instances(&self, request: InstanceRequest) -> Result<InstanceResponse, ServiceRequestError> {
         let changes: Vec<Change> = request.changes.into_iter().map(Change::from).collect();
         let only_reads = changes.is_empty();
@@ -190,4 +193,42 @@ fn define_by_id(mut keys: Map<String, Value>, requester: &Requester) -> Result<V
         changes.push(InstanceChange::PutCheck(format!("service:{id}:{number}"), check));
     }
     Ok(changes)
+}
+
+#[cfg(test)]
+#[expect(deprecated, reason = "a released role uses these methods")]
+mod tests {
+    use std::future::ready;
+    use std::pin::pin;
+    use std::sync::Mutex;
+    use std::task::{Context, Poll, Waker};
+
+    use serde_json::json;
+
+    use super::*;
+
+    fn at_once<T>(response: impl Future<Output = T>) -> T {
+        let Poll::Ready(response) = pin!(response).poll(&mut Context::from_waker(Waker::noop())) else { panic!("no handler waits") };
+        response
+    }
+
+    #[test]
+    fn a_role_with_the_released_handlers_gets_the_requests_of_today() {
+        let web = Instance { name: "web".to_owned(), port: 81, weight: 1, ..Instance::default() };
+        let list = InstanceList { instances: [("a".to_owned(), web.clone())].into(), ..InstanceList::default() };
+        let received = Arc::new(Mutex::new(Vec::new()));
+        let log = Arc::clone(&received);
+        let registry = ServiceRegistry::new(|_| ready(Ok(vec!["web:80".parse().unwrap()]))).with_instances(move |request| {
+            log.lock().unwrap().extend(request.changes);
+            Box::pin(ready(Ok(InstanceResponse { list: list.clone(), ..InstanceResponse::default() })))
+        });
+        let send = |change| at_once(registry.change(ChangeRequest::new(vec![change]))).unwrap();
+
+        assert_eq!(send(Change::Drain(Target::Named("web".parse().unwrap()), None)).concerned.len(), 2);
+        send(Change::Define(json!({ "id": "b", "name": "web", "port": 81, "checks": ["30s"] }).as_object().unwrap().clone()));
+        assert_eq!(at_once(registry.instances(InstanceRequest::default())).unwrap().list.instances["a"], web);
+        let received = received.lock().unwrap();
+        assert_eq!(received[..2], [InstanceChange::Drain("a".to_owned(), None), InstanceChange::Put("b".to_owned(), web)]);
+        assert!(matches!(&received[3], InstanceChange::PutCheck(_, check) if check.interval.as_secs() == 30 && check.url.is_empty()));
+    }
 }
