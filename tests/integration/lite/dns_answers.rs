@@ -47,6 +47,11 @@ fn editing_adding_and_removing_files_changes_the_answers() {
     assert_eq!(resolve(server, "web.service.hive A"), ["10.0.0.12"]);
     hosts.write("db1.toml", "addresses = ['10.0.0.21']\n");
     resolve_until(server, "db1.node.hive A", &["10.0.0.21"]);
+    hosts.write(
+        "db1.toml",
+        "addresses = ['10.0.0.21']\nservice = [{ name = 'my_db', port = 1, id = 'a', address = '10.0.0.22', tags = ['v1.2'] }]",
+    );
+    resolve_until(server, "v1.2.my_db.service.hive A", &["10.0.0.22"]);
     hosts.remove("db1.toml");
     resolve_until(server, "db1.node.hive A", &[]);
     lite.expect_message("db1 has left the cluster");
