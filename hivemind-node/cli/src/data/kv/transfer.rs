@@ -128,7 +128,7 @@ impl Table {
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
         // Without the feature `sessions`, keys have no flags.
-        let resource = match self.client.get::<KeyEntries>(&format!("/api/v1/entries?table={}&prefix=/&limit=1", self.name)).await {
+        let resource = match self.client.get::<KeyEntries>(&format!("/api/v1/entries?table={}&prefix=/", self.name)).await {
             Err(CliError::Refused(_)) => "kv",
             _ => "entries",
         };
