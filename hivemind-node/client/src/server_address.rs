@@ -98,7 +98,7 @@ impl NodeUrl {
     /// Parses `http://HOST[:PORT]` or `https://HOST[:PORT]`.
     pub fn parse(url: &str) -> Result<Self, AddressError> {
         let invalid = || AddressError::Invalid { url: url.to_owned() };
-        // An empty port is that of the scheme.
+        // An empty port means the default port of the scheme.
         let text = url.trim_end_matches('/');
         let parsed = Url::parse(text.strip_suffix(':').unwrap_or(text)).ok_or_else(invalid)?;
         let is_tls = parsed.has_scheme("https");

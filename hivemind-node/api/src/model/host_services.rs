@@ -122,7 +122,7 @@ pub struct InstanceBody {
     /// An IP address or a host name. Default: the addresses of the host.
     #[serde(default)]
     pub address: String,
-    /// Any texts. Those that DNS can have are in DNS too.
+    /// Any texts. A tag is in DNS too if it is a valid DNS name.
     #[serde(default)]
     pub tags: Vec<String>,
     /// Any names and values.

@@ -145,7 +145,7 @@ pub(crate) const KIND: Field<String> = Field {
 pub(crate) const AT_REVISION: Field<Option<Revision>> = Field {
     parameter: Parameter::in_query(
         "revision",
-        "The keys as they were at this revision. Pass that of the first page for all others.",
+        "The keys as they were at this revision. Pass the revision of the first page for all others.",
         &[Pattern(REVISION_PATTERN)],
     ),
     parse: |text| number(text).map(Revision).map(Some),

@@ -58,7 +58,8 @@ async fn events(request: &RequestContext, query: &EventsQuery) -> Result<Respons
                 Cursor::of(&now)
             }
         };
-        let (history, handle) = (Arc::clone(&app.history), app.handle.clone());
+        let history = Arc::clone(&app.history);
+        let handle = app.handle.clone();
         event_stream::start(request, |writer| Box::pin(write_events(writer, history, handle, after)))?
     } else {
         let page = app.history.events_after(after, query.limit);

@@ -36,7 +36,7 @@ pub(crate) fn keeps_journal(view: &View) -> bool {
     view.cluster_state.is_voter(view.node) || view.member(view.node).is_some_and(is_observer)
 }
 
-/// Adds what a node sees to its history, until it stops.
+/// Fills the history of a node until the node stops.
 pub async fn record(node: &NodeHandle, catalog: &SharedCatalog, history: &History) {
     tokio::select! {
         () = membership::follow(node, history) => {}

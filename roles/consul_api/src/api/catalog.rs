@@ -91,7 +91,8 @@ impl Query {
 
     /// The objects of one host that the filter accepts.
     fn rows(&self, host: &Host, datacenter: &str) -> Vec<Value> {
-        let (instances, checks) = (&host.instances, host.checks.iter());
+        let instances = &host.instances;
+        let checks = host.checks.iter();
         let selected = instances.iter().filter(|(_, instance)| self.list == List::Names || self.selects(instance));
         let is_listed = |instance: &str, status| match self.list {
             List::ChecksOfService => instances.get(instance).is_some_and(|instance| self.selects(instance)),

@@ -105,7 +105,7 @@ impl NameEntry {
     }
 }
 
-/// A CNAME that no other record may stand beside. That of a service instance only takes the place of its addresses.
+/// A CNAME that no other record may stand beside. The CNAME of a service instance only takes the place of its addresses.
 fn exclusive_cname(contribution: &Contribution) -> Option<&[u8]> {
     contribution.cname().filter(|_| !contribution.is_instance())
 }

@@ -18,7 +18,7 @@ const FRAMING_HEADERS: [&str; 2] = ["content-length", "transfer-encoding"];
 /// Maximum size of `check_body`, in bytes.
 const MAX_BODY: usize = 1024;
 
-/// Whether the method is known, and each header is one that a host file can have.
+/// Whether the method is known, and each header would be valid in a host file.
 #[cfg(feature = "io")]
 pub(crate) fn is_valid(probe: &UrlProbe) -> bool {
     let is_header = |(name, value): (&String, &String)| is_name(name) && !is_framing(name) && is_value(name, value);

@@ -136,7 +136,7 @@ impl Draft<'_> {
         }
     }
 
-    /// Authorizes a change of the checks of an instance that was registered with an id, or of those that count for all.
+    /// Authorizes a change of the checks of an instance that was registered with an id, or of the checks of the whole host.
     fn authorize_checks(&self, service: Option<&ServiceKey>) -> Result<(), ServiceRequestError> {
         let Some(service) = service else { return self.require_grant(&["*".to_owned()]) };
         self.authorize(Source::WithId, self.effects.registrations.entry(service).ok_or_else(|| unknown_id(&service.to_string()))?)

@@ -109,7 +109,7 @@ impl RegisteredFile {
         }
     }
 
-    /// Where another host file defines a service: `file:line`.
+    /// The place of a service in another host file: `file:line`.
     pub(super) async fn other_location(&self, service: ServiceKey, watch: &mut FolderWatch) -> Result<Option<String>, ServiceRequestError> {
         let path = self.0.clone();
         watch.call(move |host| (host.location_of(&service, &path), FolderUpdate::default())).await.ok_or_else(stopped)

@@ -85,7 +85,7 @@ impl<'a> Url<'a> {
         }
     }
 
-    /// The port, or else [that of the scheme](Url::default_port).
+    /// The port, or else [the default port of the scheme](Url::default_port).
     ///
     /// # Errors
     /// The text after the colon is not a number up to 65535.

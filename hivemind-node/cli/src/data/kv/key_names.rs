@@ -21,7 +21,7 @@ pub(super) fn with_written_key(error: CliError, key: &str) -> CliError {
 }
 
 impl Table {
-    /// The stored form of a prefix. Refuses one that finds nothing and is probably a mistake.
+    /// The stored form of a prefix. Fails if the prefix finds nothing and is probably a mistake.
     pub(super) async fn checked_prefix(&self, prefix: &str) -> Result<String, CliError> {
         let stored = stored_prefix(prefix);
         if let Some(refusal) = refusal_if_missing(prefix)

@@ -157,7 +157,7 @@ impl ServiceEntry {
         self.weight.clamp(1, MAX_WEIGHT)
     }
 
-    /// Where clients reach it, if its host has this name and these addresses. Empty if it has the name of another machine.
+    /// Its IP addresses, if its host has this name and these addresses. Empty if it has the name of another machine.
     pub(crate) fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
         let is_host = |first: &str| first.is_empty() || first.eq_ignore_ascii_case(host.as_str());
         match self.address.parse() {

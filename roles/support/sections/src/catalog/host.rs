@@ -76,7 +76,7 @@ pub struct CatalogInstance<'a> {
     pub entry: &'a ServiceEntry,
     /// Its id, or `NAME:PORT` if its source gave it none. It is unique on its host.
     pub id: String,
-    /// Where clients reach it.
+    /// The IP addresses at which clients reach it.
     pub addresses: Vec<IpAddr>,
     /// The name of the machine at which clients reach it, if it has no addresses.
     pub host_name: Option<&'a str>,
@@ -155,7 +155,7 @@ impl CatalogHost {
         self.addresses.is_empty() && self.instances().any(|instance| instance.readiness.is_some() && instance.entry.address.is_empty())
     }
 
-    /// All instances, also those that clients do not get.
+    /// All instances, whether clients get them or not.
     pub fn instances(&self) -> impl Iterator<Item = CatalogInstance<'_>> {
         let chosen_ids: BTreeSet<&String> = self.services.entries.iter().filter_map(|entry| entry.id.as_ref()).collect();
         self.services.entries.iter().map(move |entry| {

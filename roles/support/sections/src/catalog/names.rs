@@ -64,7 +64,7 @@ pub struct ServiceNames {
 impl ServiceNames {
     /// The names of an instance with this name and these tags, both as they were written.
     pub fn new(name: &str, tags: &[String]) -> Self {
-        // With a dot or a first underscore, the name could be that of a tag of another service.
+        // With a dot or a first underscore, the name could collide with a tag of another service.
         let as_written = dns_part(name).filter(|name| !name.contains('.') && !name.starts_with('_'));
         let spellings: BTreeSet<String> = as_written.into_iter().chain([label(name)]).collect();
         let mut names = ServiceNames::default();

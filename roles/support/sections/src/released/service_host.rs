@@ -51,7 +51,7 @@ pub struct ServiceHost {
     pub addresses: Vec<IpAddr>,
     /// How suitable its services are, apart from their health checks. `None`: an operator drained the host.
     pub readiness: Option<Readiness>,
-    /// The services that it publishes, and then those that only programs have registered. A service that is both has both parts.
+    /// The services that it publishes, and then the services of the registry. A service that is both has both parts.
     pub services: Vec<(Service, Option<Registration>)>,
 }
 
