@@ -57,12 +57,16 @@ pub const TIMING: &str = "timing";
 /// Registered services can have all options, with or without an id, and a host can have 1,024 of them.
 pub const SERVICES_2: &str = "services-2";
 
+/// Hosts that are down stay listed with their services, and hosts can be ephemeral.
+pub const HOSTS_2: &str = "hosts-2";
+
 /// A cluster can admit 131,072 hosts instead of 65,536.
 pub const MANY_HOSTS: &str = "many-hosts";
 
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 8] = [
+pub const KNOWN: [(&str, &str); 9] = [
     (CREDENTIALS_2, "credentials with a lifetime, their rotation, and credentials for monitoring"),
+    (HOSTS_2, "hosts that are down stay listed with their services; ephemeral hosts"),
     (MANY_HOSTS, "more than 65,536 hosts"),
     (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
     (RECORDS_3, "voters repair damaged records, and fetch only what they have missed; limits work in small steps; keys can be purged"),
