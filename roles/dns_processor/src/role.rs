@@ -10,6 +10,7 @@ use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
+use hivemind_types::wire::host_selector::DNS_ZONE_LABEL;
 
 use crate::zone::{LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
 
@@ -60,6 +61,10 @@ impl Role for DnsProcessor {
 
     fn spec(&self) -> RoleSpec {
         spec()
+    }
+
+    fn host_labels(&self) -> Vec<String> {
+        vec![format!("{DNS_ZONE_LABEL}{}", self.initial_zone.settings().cluster())]
     }
 
     fn desired(&self, view: &View) -> Zone {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { get } from "node:http";
+import { userInfo } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { library, sendRun, start, views, visit } from "./fixture.mjs";
@@ -119,7 +120,7 @@ story("a drain says why an instance is left out, and who has asked for it", "", 
   await page.locator(".bars a").first().click();
   await see(page, "Back to now");
   await page.goBack();
-  await see(page.getByRole("listitem").filter({ hasText: "members/web3/drain" }), /user \d+ on voter1/);
+  await see(page.getByRole("listitem").filter({ hasText: "drain member web3" }), `${userInfo().username} on voter1`);
 });
 
 async function failRecord(subject) {
@@ -300,5 +301,5 @@ story("a lost quorum and a lost connection are shown, and the timeline goes on",
   cluster.type("start voter1\nstart voter2");
   await see(page, /^✓Live$/);
   await visit(page, "timeline?host=web3&kind=drain");
-  await see(page, "members/web3/drain");
+  await see(page, "drain member web3");
 });

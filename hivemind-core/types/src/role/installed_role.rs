@@ -10,6 +10,7 @@ use crate::view::{View, ViewChanges};
 /// A role as the machine uses it.
 pub struct InstalledRole {
     spec: RoleSpec,
+    host_labels: Vec<String>,
     inner: Box<dyn ErasedRole>,
     /// The outer half, until the driver takes it.
     apply: Option<Box<dyn AnyApply>>,
@@ -22,7 +23,8 @@ impl InstalledRole {
     /// Installs a role that has no effects outside the node.
     pub fn new<R: Role>(role: R) -> Self {
         let spec = role.spec();
-        InstalledRole { spec, inner: Box::new(TypedRole { role, last: None }), apply: None }
+        let host_labels = role.host_labels();
+        InstalledRole { spec, host_labels, inner: Box::new(TypedRole { role, last: None }), apply: None }
     }
 
     /// Takes the outer half, which the driver runs. `None` if the role has none.
@@ -33,6 +35,11 @@ impl InstalledRole {
     /// The role's name, and the kinds of sections that it publishes and subscribes to.
     pub fn spec(&self) -> &RoleSpec {
         &self.spec
+    }
+
+    /// The result of [`Role::host_labels`].
+    pub fn host_labels(&self) -> &[String] {
+        &self.host_labels
     }
 
     /// Computes the desired state. Returns `None` if it equals the last one.

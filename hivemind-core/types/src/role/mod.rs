@@ -38,6 +38,11 @@ pub trait Role: Send + 'static {
     /// the same value.
     fn spec(&self) -> RoleSpec;
 
+    /// The [built-in labels](crate::wire::host_selector::BUILT_IN_LABEL) that the role gives its host. Called once. Default: none.
+    fn host_labels(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Computes the desired state for `view`, without side effects.
     fn desired(&self, view: &View) -> Self::Desired;
 

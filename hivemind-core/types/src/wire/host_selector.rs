@@ -13,6 +13,13 @@ pub const MAX_DESCRIPTION_BYTES: usize = 32 << 10;
 /// The maximum number of conditions in a [`HostSelector`]. Names without wildcards do not count.
 const MAX_CONDITIONS: usize = 64;
 
+/// The start of the labels that a node sets by itself. A label in a settings file cannot have this character.
+pub const BUILT_IN_LABEL: char = '@';
+/// The start of the label with the version of a node. As a label, it also passes older voters, and ends if the host goes back to their version.
+pub const VERSION_LABEL: &str = "@version=";
+/// The start of the label with the zone in which a DNS server has the names of the cluster.
+pub const DNS_ZONE_LABEL: &str = "@dns-zone=";
+
 /// What a host last said about itself. The cluster keeps it while the host is off.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostDescription {
@@ -20,7 +27,7 @@ pub struct HostDescription {
     pub roles: BTreeSet<String>,
     /// The services that it publishes.
     pub services: BTreeSet<String>,
-    /// The labels in its settings.
+    /// The labels in its settings, and the [built-in ones](BUILT_IN_LABEL).
     pub labels: BTreeSet<String>,
     /// The methods that it allows, by name.
     pub methods: BTreeMap<String, MethodDescription>,
@@ -36,6 +43,11 @@ pub struct MethodDescription {
 }
 
 impl HostDescription {
+    /// The rest of the first label with this start, such as [`VERSION_LABEL`].
+    pub fn label_value(&self, start: &str) -> Option<&str> {
+        self.labels.iter().find_map(|label| label.strip_prefix(start))
+    }
+
     /// Whether it is at most [`MAX_DESCRIPTION_BYTES`] long.
     pub fn is_within_limits(&self) -> bool {
         codec::encode(self).len() <= MAX_DESCRIPTION_BYTES

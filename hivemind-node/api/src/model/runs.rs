@@ -51,6 +51,40 @@ pub struct PossibleTarget {
     pub methods: Vec<HostMethod>,
 }
 
+/// Admitted hosts, sorted by name. It has all fields of [`PossibleTargets`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "PossibleTargets")]
+#[non_exhaustive]
+pub struct DescribedHosts {
+    /// The hosts. To get further ones, pass the last name as `after`, until there are none.
+    pub hosts: Vec<DescribedHost>,
+}
+
+/// What a host last said about itself, and when it last answered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "PossibleTarget")]
+#[non_exhaustive]
+pub struct DescribedHost {
+    /// What runs need to know about it.
+    #[serde(flatten)]
+    pub target: PossibleTarget,
+    /// Its version of hivemind. Missing before 0.1.2, and until a new host has described itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// If it is a DNS server: the zone with the names of hosts and services, with the final dot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dns_zone: Option<String>,
+    /// When it stopped answering, in milliseconds since 1970. Missing while it is reachable, and if the history of this node does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_contact_ms: Option<u64>,
+}
+
+impl From<PossibleTarget> for DescribedHost {
+    fn from(target: PossibleTarget) -> Self {
+        DescribedHost { target, version: None, dns_zone: None, last_contact_ms: None }
+    }
+}
+
 /// A method of a host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct HostMethod {

@@ -15,6 +15,7 @@ use serde::Serialize;
 use tokio::time::sleep;
 
 use super::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::host_versions::HostVersions;
 use super::id_prefix::short_id;
 use super::role_list::{REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
 use super::tokens::unknown_role_warnings;
@@ -89,7 +90,9 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &MemberSubcommand, print
         MemberSubcommand::List(args) => list(client, args, printer).await,
         MemberSubcommand::Show { name } => {
             let member: Member = client.get(&format!("/api/v1/members/{name}")).await?;
-            printer.data(&member, |member| table_with_regions(&HEADERS[..8], vec![member_row(member, printer)]))
+            let mut row = member_row(&member, printer);
+            row.push(HostVersions::fetch(client, printer).await.of(&member.name));
+            printer.data(&member, |_| table_with_regions(&HEADERS[..9], vec![row]))
         }
         MemberSubcommand::Delete { name, yes } => evict(client, name, true, *yes, printer).await,
         MemberSubcommand::Set { name, roles, regions, no_regions, voter, grants } => {
@@ -135,7 +138,7 @@ struct Hosts {
     failed: Option<Vec<FailedHost>>,
 }
 
-const HEADERS: [&str; 9] = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "LAST SEEN"];
+const HEADERS: [&str; 10] = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN"];
 
 fn member_row(member: &Member, printer: &Printer) -> Vec<String> {
     let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
@@ -162,6 +165,7 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
     let admitted = if args.all { Some(fetch_all::<AdmittedHosts>(client, "/api/v1/admitted").await?.hosts) } else { None };
     let last_seen: BTreeMap<String, u64> = admitted.iter().flatten().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
     let hosts = Hosts { members, absent: admitted.map(|hosts| hosts.into_iter().filter(|host| !host.member).collect()), failed };
+    let versions = HostVersions::fetch(client, printer).await;
     printer.data(&hosts, |hosts| {
         let mut rows = BTreeMap::new();
         rows.extend(hosts.absent.iter().flatten().map(|host| (&host.name, other_row(&host.name, "absent".to_owned(), &host.roles))));
@@ -170,8 +174,11 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
                 printer.failed_state(&format_time(Some(*failed_ms)));
         }
         rows.extend(hosts.members.members.iter().map(|member| (&member.name, member_row(member, printer))));
+        for (name, row) in &mut rows {
+            row.push(versions.of(name));
+        }
         if !args.all {
-            return table_with_regions(&HEADERS[..8], rows.into_values().collect());
+            return table_with_regions(&HEADERS[..9], rows.into_values().collect());
         }
         let reachable = hosts.members.members.iter().filter(|member| member.state == MemberState::Reachable);
         let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();

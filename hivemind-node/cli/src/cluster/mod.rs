@@ -8,6 +8,7 @@ pub(crate) mod events;
 pub(crate) mod features;
 pub(crate) mod grants;
 pub(crate) mod history;
+mod host_versions;
 pub(crate) mod id_prefix;
 mod leftovers;
 pub(crate) mod members;

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunRef, RunTarget, RunTargetState, Runs};
+use hivemind_api::model::{CancelBody, HostMethod, PossibleTarget, Run, RunRef, RunTarget, RunTargetState, Runs};
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
@@ -15,6 +15,7 @@ use super::retry::{RetryArgs, retry};
 use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, ReadPosition, RunState, follow_run, has_ended, read_output, state_text};
 use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_described;
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, shortened};
 
@@ -195,15 +196,7 @@ async fn cancel(client: &ApiClient, id: &str, force: bool, printer: &Printer) ->
 }
 
 async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Result<(), CliError> {
-    let mut all = PossibleTargets { hosts: Vec::new() };
-    loop {
-        let after = all.hosts.last().map(|last| format!("?after={}", percent_encoded(&last.name))).unwrap_or_default();
-        let page: PossibleTargets = client.get(&format!("/api/v1/targets{after}")).await?;
-        if page.hosts.is_empty() {
-            break;
-        }
-        all.hosts.extend(page.hosts);
-    }
+    let all = fetch_described(client).await?;
     let Some(name) = only else {
         let row = |host: &PossibleTarget| {
             let methods: Vec<&str> = host.methods.iter().map(|method| method.name.as_str()).collect();
@@ -219,10 +212,10 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
             ]
         };
         let headers = ["HOST", "REACHABLE", "ROLES", REGIONS, "SERVICES", "LABELS", "METHODS"];
-        return printer.data(&all, |all| table_with_regions(&headers, all.hosts.iter().map(row).collect()));
+        return printer.data(&all, |all| table_with_regions(&headers, all.hosts.iter().map(|host| row(&host.target)).collect()));
     };
     let unknown = || CliError::Refused(format!("no host `{name}` was admitted; `hivemind runs hosts` lists all"));
     let row = |method: &HostMethod| vec![method.name.clone(), method.summary.clone(), method.keys.join(",")];
-    let host = all.hosts.iter().find(|host| host.name == name).ok_or_else(unknown)?;
-    printer.data(host, |host| table(&["METHOD", "SUMMARY", "KEYS"], host.methods.iter().map(row)))
+    let host = all.hosts.iter().find(|host| host.target.name == name).ok_or_else(unknown)?;
+    printer.data(host, |host| table(&["METHOD", "SUMMARY", "KEYS"], host.target.methods.iter().map(row)))
 }

@@ -1,7 +1,7 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHosts, Configs, FailedHost, FailedHosts, KeyPage, ListedInstance, Members, ServicePage, Services, SessionList,
+    AdmittedHosts, Configs, DescribedHosts, FailedHost, FailedHosts, KeyPage, ListedInstance, Members, ServicePage, Services, SessionList,
 };
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
@@ -57,6 +57,19 @@ pub(crate) async fn fetch_all<T: Paged>(client: &ApiClient, path: &str) -> Resul
 /// Fetches all members that the node knows.
 pub(crate) async fn fetch_members(client: &ApiClient) -> Result<Members, CliError> {
     fetch_all(client, "/api/v1/members").await
+}
+
+/// Fetches what all admitted hosts last said about themselves.
+pub(crate) async fn fetch_described(client: &ApiClient) -> Result<DescribedHosts, CliError> {
+    let mut all = DescribedHosts::default();
+    loop {
+        let after = all.hosts.last().map(|last| format!("?after={}", percent_encoded(&last.target.name))).unwrap_or_default();
+        let page: DescribedHosts = client.get(&format!("/api/v1/targets{after}")).await?;
+        if page.hosts.is_empty() {
+            return Ok(all);
+        }
+        all.hosts.extend(page.hosts);
+    }
 }
 
 /// Fetches the hosts that were removed as failed. Older nodes do not know them.

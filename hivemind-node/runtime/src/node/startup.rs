@@ -59,6 +59,8 @@ pub(super) struct StartedRoles {
     problems: ProblemBoard,
     new_problems: ProblemSubscriber,
     names: Vec<SectionKind>,
+    /// The labels that the roles give the host.
+    labels: Vec<String>,
 }
 
 impl StartedRoles {
@@ -85,6 +87,7 @@ impl StartedRoles {
             problems: problems.clone(),
             new_problems,
             names,
+            labels: roles.iter().flat_map(InstalledRole::host_labels).cloned().collect(),
         };
         for role in roles {
             let context = RoleContext {
@@ -164,7 +167,7 @@ pub(super) fn spawn_node(
     let tasks = TaskTracker::new();
     let mut desired = Vec::new();
     let mut applies = Vec::new();
-    let StartedRoles { applies: started, metrics, handles, requests_in, requests, problems, new_problems, names } = roles;
+    let StartedRoles { applies: started, metrics, handles, requests_in, requests, problems, new_problems, names, labels } = roles;
     for (apply, name) in started.into_iter().zip(&names) {
         let (desired_in, apply) =
             apply.map(|(apply, late_start)| start_reconciler(apply, late_start, name.as_str(), &problems, &tasks)).unzip();
@@ -210,7 +213,7 @@ pub(super) fn spawn_node(
     tasks.supervise(&handle, "reports a reboot", (handle.clone(), folder.clone()), |(node, folder)| {
         Box::pin(report_reboot(node.clone(), folder.clone()))
     });
-    spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder }, &tasks);
+    spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder, role_labels: labels }, &tasks);
     let _entered = protocol_runtime.map(Handle::enter);
     driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);
     Node { handle, transport, tasks, shutdown: shutdown_in }

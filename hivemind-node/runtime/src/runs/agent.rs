@@ -8,7 +8,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{RegionCommand, RunCommand};
-use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
+use hivemind_core::wire::host_selector::{HostDescription, MethodDescription, VERSION_LABEL};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
 use hivemind_sections::Section as _;
@@ -39,6 +39,8 @@ pub(crate) struct AgentInputs {
     pub(crate) commands: watch::Receiver<Commands>,
     /// The data folder.
     pub(crate) folder: Option<PathBuf>,
+    /// The labels that the roles give the host.
+    pub(crate) role_labels: Vec<String>,
 }
 
 /// Spawns the tasks. They end with the node, and so do the commands that run in it.
@@ -46,7 +48,7 @@ pub(crate) fn spawn_agent(node: &NodeHandle, inputs: AgentInputs, tasks: &TaskTr
     tasks.supervise(node, "runs commands", (node.clone(), inputs), |(node, inputs)| Box::pin(run_agent(node, inputs)));
 }
 
-async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder }: &mut AgentInputs) {
+async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, role_labels }: &mut AgentInputs) {
     let name = node.status().machine.name;
     let ((to_local, local_requests), (to_service, service_requests)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (reply_sender, replies) = mpsc::channel(QUEUE);
@@ -60,7 +62,7 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder }
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
         () = executors.route(node, requests, replies, methods_sender) => {}
-        () = describe_host(node, name, commands.clone(), methods) => {}
+        () = describe_host(node, name, role_labels, commands.clone(), methods) => {}
         _ = node.stopped() => {}
     }
 }
@@ -128,6 +130,7 @@ impl Executors {
 async fn describe_host(
     node: &NodeHandle,
     host: NodeName,
+    role_labels: &[String],
     commands: watch::Receiver<Commands>,
     mut methods: watch::Receiver<Option<Methods>>,
 ) {
@@ -142,9 +145,10 @@ async fn describe_host(
         let mut description = HostDescription {
             roles: status.roles.iter().map(|role| role.spec.name.to_string()).collect(),
             services: services.entries.iter().map(ServiceEntry::label).collect(),
-            labels: commands.borrow().labels.iter().cloned().collect(),
+            labels: commands.borrow().labels.iter().chain(role_labels).cloned().collect(),
             methods: methods.borrow_and_update().clone().unwrap_or_default(),
         };
+        description.labels.insert(format!("{VERSION_LABEL}{}", env!("CARGO_PKG_VERSION")));
         while !description.is_within_limits() && description.methods.pop_last().is_some() {}
         // A recovery may have lost the description.
         let current = Some((status.machine.position.map(|position| position.epoch.generation), description.clone()));

@@ -47,15 +47,28 @@ async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &body)
 }
 
+/// A request for people: `drain member web1`.
+fn in_words(operation: &Operation, path_parameters: &[String]) -> String {
+    let mut words = String::new();
+    for letter in operation.id.chars() {
+        if letter.is_ascii_uppercase() {
+            words.push(' ');
+        }
+        words.push(letter.to_ascii_lowercase());
+    }
+    for value in path_parameters {
+        words.push(' ');
+        words.push_str(value);
+    }
+    words
+}
+
 /// Adds a change and its author to the history.
 pub(crate) fn record_request(request: &RequestContext, operation: &Operation) {
-    let mut values = request.path_parameters.iter();
-    let parts =
-        operation.path.split('/').skip(3).map(|part| if part.starts_with('{') { values.next().map_or(part, String::as_str) } else { part });
     let named =
         |parent: &str| operation.path.contains(parent).then(|| request.path_parameter(0).split(':').next().unwrap_or_default().to_owned());
     let mut recorded = AdminRequest::default();
-    recorded.line = format!("{} {}", format!("{:?}", operation.method).to_uppercase(), parts.collect::<Vec<_>>().join("/"));
+    recorded.line = in_words(operation, &request.path_parameters);
     recorded.author = RegionAccess::new(request).client.author().to_string();
     recorded.host = named("/members/").or_else(|| named("/voters/"));
     recorded.service = named("/services/");

@@ -11,7 +11,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_core::wire::host_selector::{BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL};
 use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunId, SignedRun, TargetState};
 use hivemind_core::wire::run_order::{KnownHost, QuestionError};
 use hivemind_runtime::runs::input::chosen_folder;
@@ -34,10 +34,10 @@ const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
 const RUN: Parameter = Parameter::in_path("run", "The id of a run: `1.4711`.", &[Rule::Pattern(r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$")]);
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read_records::<model::PossibleTargets>(
+    Operation::read_records::<model::DescribedHosts>(
         "/api/v1/targets",
         "listTargets",
-        "All admitted hosts, with their labels and methods",
+        "All admitted hosts, with their versions, labels and methods",
     )
     .parameters(&[])
     .handled(&WithQuery(|request, query| Box::pin(targets(request, query)))),
@@ -97,8 +97,10 @@ async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Respo
     let (view, client) = (request.view()?, run_client(request));
     let after = query.after.as_deref().map(NodeName::new).transpose();
     let after = after.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("`after` is not the name of a host: {error}")))?;
-    let hosts = in_time(request, client.hosts(after)).await?.into_iter().map(host_json).collect();
-    request.respond(&view, &model::PossibleTargets { hosts })
+    let hosts = in_time(request, client.hosts(after)).await?;
+    let mut body = model::DescribedHosts::default();
+    body.hosts.extend(hosts.into_iter().map(|host| described_host(request, host)));
+    request.respond(&view, &body)
 }
 
 async fn select(request: &RequestContext) -> Result<Response, ApiError> {
@@ -232,6 +234,18 @@ fn names_of(hosts: &[NodeName]) -> Vec<String> {
     hosts.iter().map(ToString::to_string).collect()
 }
 
+fn described_host(request: &RequestContext, host: KnownHost) -> model::DescribedHost {
+    let version = host.description.label_value(VERSION_LABEL).map(str::to_owned);
+    let dns_zone = host.description.label_value(DNS_ZONE_LABEL).map(str::to_owned);
+    let mut described = model::DescribedHost::from(host_json(host));
+    described.version = version;
+    described.dns_zone = dns_zone;
+    if !described.target.reachable {
+        described.last_contact_ms = request.app.history.lost_at(&described.target.name);
+    }
+    described
+}
+
 fn host_json(KnownHost { name, is_reachable, description }: KnownHost) -> model::PossibleTarget {
     let methods = description.methods.into_iter().map(|(name, method)| model::HostMethod {
         name,
@@ -243,7 +257,7 @@ fn host_json(KnownHost { name, is_reachable, description }: KnownHost) -> model:
         reachable: is_reachable,
         roles: description.roles.into_iter().collect(),
         services: description.services.into_iter().collect(),
-        labels: description.labels.into_iter().collect(),
+        labels: description.labels.into_iter().filter(|label| !label.starts_with(BUILT_IN_LABEL)).collect(),
         methods: methods.collect(),
     }
 }

@@ -94,7 +94,14 @@ impl MemberIndex {
 
     pub(super) fn lost_at(&self, name: &str) -> Option<u64> {
         let is_loss = |fact: &Fact| matches!(fact, Fact::Unreachable(_) | Fact::Committed { event: Event::Restarting { .. }, .. });
-        self.members.get(name)?.latest.iter().rfind(|occurrence| is_loss(&occurrence.fact))?.time_ms()
+        let is_return = |fact: &Fact| {
+            matches!(fact, Fact::Reachable(_) | Fact::Committed { event: Event::Joined { .. } | Event::Restarted { .. }, .. })
+        };
+        let is_failure = |fact: &Fact| matches!(fact, Fact::Committed { event: Event::Left { .. } | Event::RestartOverdue { .. }, .. });
+        let mut since_return = self.members.get(name)?.latest.iter().rev().take_while(|occurrence| !is_return(&occurrence.fact));
+        let loss = since_return.clone().find(|occurrence| is_loss(&occurrence.fact));
+        // Only neighbors notice the silence itself. Other nodes learn of it from the voters.
+        loss.or_else(|| since_return.find(|occurrence| is_failure(&occurrence.fact)))?.time_ms()
     }
 
     pub(super) fn find(&self, name_or_id: &str) -> Option<MemberEntries> {

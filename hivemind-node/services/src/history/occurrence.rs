@@ -56,7 +56,7 @@ pub(super) enum Fact {
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct AdminRequest {
-    /// The method and the path.
+    /// What the client has asked for.
     pub line: String,
     /// The user or credential that sent it.
     pub author: String,

@@ -1,0 +1,39 @@
+//! The column with the versions in the tables of members.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_described;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// Only voters know the versions, and operators need the members most when no voter answers.
+const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The version of each host that has reported one.
+#[derive(Default)]
+pub(super) struct HostVersions(BTreeMap<String, String>);
+
+impl HostVersions {
+    /// Fetches the versions if the output is a table. A failure is only a note.
+    pub(super) async fn fetch(client: &ApiClient, printer: &Printer) -> Self {
+        if printer.json {
+            return Self::default();
+        }
+        let reason = match timeout(TIMEOUT, fetch_described(client)).await {
+            Ok(Ok(all)) => return Self(all.hosts.into_iter().filter_map(|host| Some((host.target.name, host.version?))).collect()),
+            Ok(Err(CliError::Refused(reason))) => reason,
+            Ok(Err(_)) | Err(_) => "no voter has answered".to_owned(),
+        };
+        printer.note(&format!("the versions are unknown: {reason}"));
+        Self::default()
+    }
+
+    /// The text for the table.
+    pub(super) fn of(&self, host: &str) -> String {
+        self.0.get(host).map_or("unknown", String::as_str).to_owned()
+    }
+}
