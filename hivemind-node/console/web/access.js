@@ -15,6 +15,12 @@ const includes = (needed, right) => RIGHTS.indexOf(right) >= RIGHTS.indexOf(need
 /** @param {string} right */
 export const has = (right) => includes(right, session.access?.right ?? "");
 
+/** Why the user cannot change the cluster, if that is so. @param {string} purpose */
+export function lackOfRights(purpose) {
+  if (!session.access || session.access.manages_hosts) return undefined;
+  return `To ${purpose}, log in with a credential that has the right \`admin\`, or run \`hivemind ui\` on a voter.`;
+}
+
 /** @param {string} region @param {string} stream */
 export function mayWrite(region, stream, key = "") {
   const wanted = [region || "global", stream, ...key.split("/")];

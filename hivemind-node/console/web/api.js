@@ -75,14 +75,14 @@ export async function get(path, signal, timeout = TIMEOUT_MS) {
   }
 }
 
-/** All pages of a list. @template T @param {string} name @param {AbortSignal} signal @returns {Promise<T[]>} */
-export async function getAll(name, signal) {
+/** All pages of a list. @template T @param {string} name @param {AbortSignal} signal @param {Query} [query] @returns {Promise<T[]>} */
+export async function getAll(name, signal, query, field = name) {
   const items = [];
   let after = "";
   do {
     /** @type {Record<string, T[]> & {next?: string}} */
-    const page = await get(v1([name], { after }), signal);
-    items.push(...page[name]);
+    const page = await get(v1([name], { ...query, after }), signal);
+    items.push(...page[field]);
     after = page.next ?? "";
   } while (after);
   return items;

@@ -1,7 +1,8 @@
-// Asks before an action, and reports its failure.
+// Asks before an action, and reports its failure or warning.
 
 import { h, patch, redraw } from "./dom.js";
 import { messageOf } from "./format.js";
+import { advice } from "./widgets.js";
 
 /** Shows a dialog until it is closed. @param {string} label @param {Child} content */
 export function openDialog(label, content) {
@@ -39,6 +40,12 @@ function ask({ title, text, verb, field }) {
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(answer())));
 }
 
+/** @param {{warning?: string, unconfirmed?: string[]}} result */
+function warningIn({ warning, unconfirmed }) {
+  if (!unconfirmed?.length) return warning;
+  return `These voters have not confirmed the change, and may ignore it until they are reachable again: ${unconfirmed.join(", ")}.`;
+}
+
 /** A button that changes something. @param {string} label @param {(answer: string) => Promise<unknown>} change @param {Question} [question] */
 export function action(label, change, question) {
   const onclick = async (/** @type {Event} */ event) => {
@@ -47,9 +54,10 @@ export function action(label, change, question) {
     button.ariaBusy = "true";
     try {
       const answer = question ? await ask({ verb: label, ...question }) : "";
-      if (answer !== undefined) await change(answer);
+      const warning = answer !== undefined && warningIn(Object(await change(answer)));
+      if (warning) void ask({ title: `${label}: done, with a warning`, text: advice(warning) });
     } catch (error) {
-      void ask({ title: `${label}: that did not work`, text: messageOf(error) });
+      void ask({ title: `${label}: that did not work`, text: advice(messageOf(error)) });
     }
     button.ariaBusy = null;
     redraw();

@@ -22,11 +22,13 @@ export function duration(seconds) {
   return `${number(seconds / length)} ${unit}`;
 }
 
-/** The local time, with the date unless it is today. @param {number} ms */
+/** The local time, with the date unless it is today, and with the year unless it is this one. @param {number} ms */
 export function clock(ms) {
   const date = new Date(ms);
   const day = date.toDateString();
-  return `${day === new Date().toDateString() ? "" : day.slice(4, 11)}${date.toTimeString().slice(0, 8)}`;
+  const now = new Date();
+  const shownDay = date.getFullYear() === now.getFullYear() ? day.slice(4, 11) : `${day.slice(4)} `;
+  return `${day === now.toDateString() ? "" : shownDay}${date.toTimeString().slice(0, 8)}`;
 }
 
 /** Whether each word of a search is in one of the texts, in any case. @param {string} search @param {(string | undefined)[]} texts */

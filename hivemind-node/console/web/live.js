@@ -35,7 +35,7 @@ export async function repeat(signal, ms, task) {
 /** Whether an error only says that there is nothing to show to this user. @param {unknown} error */
 const isRefusal = (error) => [400, 403, 404, 409].includes(statusOf(error));
 
-/** @template T @typedef {{data?: T, refusal?: string, refresh: () => void}} Resource */
+/** @template T @typedef {{data?: T, refusal?: string, refresh: () => void, isCurrent: () => boolean}} Resource */
 
 /** The latest answer for a path. @template T @param {AbortSignal} signal @param {string} path @returns {Resource<T>} */
 export function resource(signal, path, ms = 3000) {
@@ -57,7 +57,7 @@ export function resource(signal, path, ms = 3000) {
     }
   };
   /** The next regular request reports an error. @type {Resource<T>} */
-  const state = { refresh: () => void load().catch(() => {}) };
+  const state = { refresh: () => void load().catch(() => {}), isCurrent: () => !troubles.has(load) };
   void repeat(signal, ms, load);
   return state;
 }

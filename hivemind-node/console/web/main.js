@@ -5,6 +5,7 @@ import { get, hasCredential, pass, redeem, statusOf, v1 } from "./api.js";
 import { h, show } from "./dom.js";
 import { clock, messageOf } from "./format.js";
 import { repeat, troubles } from "./live.js";
+import { access } from "./pages/access.js";
 import { applications } from "./pages/applications.js";
 import { hosts } from "./pages/hosts.js";
 import { keys } from "./pages/keys.js";
@@ -29,7 +30,10 @@ const PAGES = {
   streams: [streams, "M2 7q4-4 8 0t8 0M2 13q4-4 8 0t8 0"],
   runs: [runs, "m3 5 5 5-5 5M10 15h7"],
   logs: [logs, "M3 5h14M3 10h14M3 15h8"],
+  access: [access, "M4 9h12v8H4zM7 9V6a3 3 0 0 1 6 0v3"],
 };
+/** The pages that show failures, which the node notices without a quorum too. */
+const NEED_NO_QUORUM = ["overview", "timeline", "services", "hosts"];
 const STATUS_INTERVAL_MS = 2000;
 const STATUS_TIMEOUT_MS = 5000;
 
@@ -73,7 +77,8 @@ async function checkNode(signal) {
 function staleness() {
   const condition = session.status?.condition;
   if (outage) return ["No connection", `${outage}${lastAnswer ? ` This is the state of ${clock(lastAnswer)}.` : ""}`];
-  if (condition?.degraded) return ["No quorum", "Members and records cannot change, and may be old. Health and the timeline go on."];
+  if (condition?.degraded)
+    return ["No quorum", "Members and records cannot change, and may be old. Problems, health and the timeline stay current."];
   if (condition?.stale) return ["Catching up", "This node has not heard from the leader yet."];
   return troubles.size ? ["Not current", [...new Set(troubles.values())].join(" ")] : [];
 }
@@ -88,7 +93,7 @@ const search = () => openSearch(Object.keys(PAGES));
 
 function frame() {
   const [[word, sentence], current] = [staleness(), pageName()];
-  const goesOn = word === "No quorum" && ["timeline", "services"].includes(current) && !troubles.size;
+  const goesOn = word === "No quorum" && NEED_NO_QUORUM.includes(current) && !troubles.size;
   const item = (/** @type {string} */ name) =>
     h(
       "a",
@@ -120,7 +125,7 @@ function frame() {
       user,
     ),
     h(
-      "main",
+      outage ? "main.offline" : "main",
       { tabindex: -1 },
       word && h("p.banner", { role: "alert" }, h("strong", {}, word), " ", advice(sentence)),
       h(word && !goesOn ? "div.page.stale" : "div.page", { key: current }, page()),

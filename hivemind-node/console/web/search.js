@@ -5,46 +5,70 @@ import { openDialog } from "./dialogs.js";
 import { h, patch, valueOf } from "./dom.js";
 import { matches } from "./format.js";
 import { storedPrefix, writtenKey } from "./key-names.js";
+import { labelsOf, loadDescriptions } from "./parts/descriptions.js";
+import { hostsOf } from "./parts/host-list.js";
+import { healthyShare, servicesOf } from "./parts/service-list.js";
 import { href } from "./router.js";
+import { badge, chips, rankOf } from "./widgets.js";
 
 const PER_KIND = 6;
+
+/** @typedef {{name: string, mark?: Child}} Item */
+
+/** @param {string[]} names @returns {Item[]} */
+const named = (names) => names.map((name) => ({ name }));
+
+/** The worst first. @param {AbortSignal} signal @returns {Promise<Item[]>} */
+async function hostItems(signal) {
+  const hosts = hostsOf(await getAll("members", signal), await getAll("failed", signal));
+  return hosts.toSorted((a, b) => rankOf(a.state) - rankOf(b.state)).map(({ name, state }) => ({ name, mark: badge(state) }));
+}
+
+/** @param {AbortSignal} signal @returns {Promise<Item[]>} */
+async function serviceItems(signal) {
+  const services = servicesOf(await getAll("services", signal, { down: "true" }));
+  return services.map((one) => ({ name: one.name, mark: badge(one.state, `${one.state}, ${healthyShare(one)}`) }));
+}
 
 /** @param {string[]} pages */
 export function openSearch(pages) {
   const requests = new AbortController();
   const { signal } = requests;
-  /** The names on each page. @type {Record<string, string[]>} */
-  const names = { hosts: [], services: [], keys: [], applications: [], streams: [], runs: [] };
+  /** The items on each page. @type {Record<string, Item[]>} */
+  const items = { hosts: [], services: [], keys: [], applications: [], streams: [], runs: [] };
   let text = "";
   // What the user may not read is not found.
-  const load = (/** @type {string} */ page, /** @type {Promise<string[]>} */ found) =>
+  const load = (/** @type {string} */ page, /** @type {Promise<Item[]>} */ found) =>
     void found.then(
       (list) => {
-        names[page] = [...new Set([...list, ...names[page]])];
+        items[page] = [...new Map([...list, ...items[page]].map((item) => [item.name, item])).values()];
         patch(dialog, view());
       },
       () => {},
     );
-  const namesOf = (/** @type {string} */ list) =>
-    getAll(list, signal).then((/** @type {{name: string}[]} */ items) => items.map(({ name }) => name));
   const loadKeys = () =>
     load(
       "keys",
       get(v1(["folder"], { prefix: storedPrefix(text), limit: 100, consistency: "local" }), signal).then((folder) =>
-        folder.names.map(writtenKey),
+        named(folder.names.map(writtenKey)),
       ),
     );
-  const result = (/** @type {string} */ kind, /** @type {string} */ label, /** @type {string} */ url) =>
-    h("a", { key: url, href: url, onclick: () => dialog.close() }, label, h("span.note", {}, kind));
+  const result = (/** @type {string} */ kind, /** @type {Child} */ label, /** @type {string} */ url) =>
+    h("a", { key: url, href: url, onclick: () => dialog.close() }, h("span", {}, label), h("span.note", {}, kind));
+  const resultsOn = (/** @type {string} */ page) => {
+    const labels = (/** @type {string} */ name) => (page === "hosts" ? labelsOf(name) : []);
+    const found = items[page].filter(({ name }) => matches(text, name, ...labels(name)));
+    // Enter opens the first result.
+    found.sort((a, b) => Number(b.name === text) - Number(a.name === text));
+    const links = found.slice(0, PER_KIND).map(({ name, mark }) => {
+      const content = [name, " ", mark, chips(labels(name).filter((label) => matches(text, label)))];
+      return result(page.slice(0, -1), content, href(page, name.endsWith("/") ? { prefix: name } : { name }));
+    });
+    return [links, page === "hosts" && found.length > PER_KIND && result(page, `All hosts with “${text}”`, href(page, { search: text }))];
+  };
   const results = () => [
     pages.filter((page) => matches(text, page)).map((page) => result("page", page, href(page))),
-    text &&
-      Object.entries(names).map(([page, list]) =>
-        list
-          .filter((name) => matches(text, name))
-          .slice(0, PER_KIND)
-          .map((name) => result(page.slice(0, -1), name, href(page, name.endsWith("/") ? { prefix: name } : { name }))),
-      ),
+    text && Object.keys(items).map(resultsOn),
     text && result("logs", `Messages with “${text}”`, href("logs", { text })),
   ];
   const oninput = (/** @type {Event} */ event) => {
@@ -56,7 +80,7 @@ export function openSearch(pages) {
     h(
       "div.search",
       {},
-      h("input", { placeholder: "A name, or the beginning of a key", "aria-label": "Search", oninput }),
+      h("input", { placeholder: "A name, a label, or the beginning of a key", "aria-label": "Search", oninput }),
       h("div", {}, results()),
     );
   const dialog = openDialog("Search", view());
@@ -70,14 +94,14 @@ export function openSearch(pages) {
     else return;
     event.preventDefault();
   });
-  load("hosts", namesOf("members"));
-  load("hosts", namesOf("failed"));
-  load("services", namesOf("services"));
-  load("streams", namesOf("streams"));
-  load("applications", get("app", signal).then(Object.keys));
+  load("hosts", hostItems(signal));
+  void loadDescriptions(signal).then(() => patch(dialog, view()));
+  load("services", serviceItems(signal));
+  load("streams", getAll("streams", signal));
+  load("applications", get("app", signal).then(Object.keys).then(named));
   load(
     "runs",
-    get(v1(["runs"]), signal).then((/** @type {{runs: Run[]}} */ { runs }) => runs.map(({ id }) => id)),
+    get(v1(["runs"]), signal).then((/** @type {{runs: Run[]}} */ { runs }) => runs.map(({ id }) => ({ name: id }))),
   );
   loadKeys();
 }

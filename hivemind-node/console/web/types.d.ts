@@ -43,12 +43,48 @@ interface Member {
 interface Host {
   name: string;
   state: string;
+  isMember: boolean;
+  /** Its current membership, or the last one. */
   member?: Member;
   failed_ms?: number;
 }
+interface FailedHost {
+  name: string;
+  failed_ms: number;
+  member?: Member;
+}
+interface Description {
+  name: string;
+  reachable: boolean;
+  roles: string[];
+  labels: string[];
+  version?: string;
+  dns_zone?: string;
+  last_contact_ms?: number;
+}
+interface JoinToken {
+  id: string;
+  label: string;
+  roles: string[];
+  voter: boolean;
+  grants: string[];
+  expires_ms: number;
+  ephemeral?: boolean;
+  uses_left: number;
+}
+interface ApiCredential {
+  id: string;
+  label: string;
+  right?: string;
+  grants: string[];
+  grants_off: boolean;
+  monitoring: boolean;
+  expires_ms?: number;
+  expired: boolean;
+  last_use?: { time_ms: number; host: string };
+}
 interface Voters {
   leader?: MemberRef;
-  term: number;
   groups: { region?: string; has_quorum: boolean; tolerated_failures: number; copies: { member: MemberRef; state: string }[] }[];
   progress?: CopyProgress[];
 }
@@ -83,6 +119,7 @@ interface Instance {
   status: string;
   output?: string;
   served: boolean;
+  down_since_ms?: number;
   reason?: string;
 }
 interface Entry {

@@ -1,7 +1,7 @@
 // The elements that several pages have.
 
 import { h, valueOf } from "./dom.js";
-import { clock, number } from "./format.js";
+import { clock } from "./format.js";
 import { go, href, narrow, param } from "./router.js";
 
 /** Each colour has a sign too. @type {Record<Tone, string>} */
@@ -15,10 +15,11 @@ const STATES = [
 ];
 const TONES = new Map(STATES.flatMap(([tone, states]) => states.split(" ").map((state) => [state, tone])));
 
-const PAGE_ROWS = 100;
-
 /** @param {string} state */
 export const toneOf = (state) => TONES.get(state) ?? "off";
+
+/** Sorts the worst states first. @param {string} state */
+export const rankOf = (state) => ["bad", "warn", "off", "good"].indexOf(toneOf(state));
 
 /** @param {string} state */
 export const badge = (state, text = state.replace("_", " ")) =>
@@ -44,11 +45,14 @@ export const card = (title, content, ...tools) =>
   h("section.card", { "aria-label": title }, h("header", {}, h("h2", {}, title), h("div.actions", {}, tools)), content);
 
 /** @param {string} label @param {Child} value @param {Child} note */
-export const tile = (label, value, note) =>
-  h("div.card.tile", {}, h("span.note", {}, label), h("strong", {}, value), h("span.note", {}, note));
+export const tile = (label, value, note, isBad = false) =>
+  h(isBad ? "div.card.tile.bad" : "div.card.tile", {}, h("span.note", {}, label), h("strong", {}, value), h("span.note", {}, note));
 
 /** Says how to fill a page. @param {string} text */
 export const empty = (text) => h("p.empty", {}, advice(text));
+
+/** Says why something is missing. @param {string | false | undefined} text */
+export const hint = (text) => text && h("p.hint", {}, advice(text));
 
 /** Stands for data that has not arrived. @param {{refusal?: string}} source */
 export const pending = ({ refusal }) => (refusal ? empty(refusal) : h("p.empty", { "aria-busy": "true" }, "Loading…"));
@@ -60,42 +64,6 @@ export const facts = (entries) =>
     {},
     Object.entries(entries).map(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]),
   );
-
-/**
- * Shows the first rows, and more on request.
- * @template T @param {T[]} items @param {(item: T) => string | number} keyOf @param {Record<string, false | ((item: T) => Child)>} columns @param {string} ifEmpty
- */
-export function table(items, keyOf, columns, ifEmpty) {
-  if (items.length === 0) return empty(ifEmpty);
-  const [shown, limit] = [
-    Object.entries(columns).flatMap(([name, cell]) => (cell ? [{ name, cell }] : [])),
-    Number(param("rows")) || PAGE_ROWS,
-  ];
-  const row = (/** @type {T} */ item) =>
-    h(
-      "tr",
-      { key: keyOf(item) },
-      shown.map(({ name, cell }) => h("td", { "data-label": name }, h("div", {}, cell(item)))),
-    );
-  const more = h("button", { onclick: () => narrow({ rows: limit + 2 * PAGE_ROWS }) }, "Show more");
-  return [
-    h(
-      "table",
-      {},
-      h(
-        "thead",
-        {},
-        h(
-          "tr",
-          {},
-          shown.map(({ name }) => h("th", {}, name)),
-        ),
-      ),
-      h("tbody", {}, items.slice(0, limit).map(row)),
-    ),
-    items.length > limit && h("footer", {}, `${number(limit)} of ${number(items.length)}`, more),
-  ];
-}
 
 /** A field for a parameter of the URL. With `go`, it takes effect after Enter. @param {string} label @param {string} name */
 export function field(label, name, apply = narrow) {
@@ -111,20 +79,5 @@ export function choice(label, name, options, apply = narrow) {
     "select",
     { key: name, "aria-label": label, onchange, value: param(name) },
     pairs.map(([value, text]) => h("option", { key: value, value, selected: value === param(name) }, text)),
-  );
-}
-
-/** @param {Problem[]} problems */
-export function problemList(problems) {
-  const groups = [...Map.groupBy(problems, (problem) => problem.message).values()];
-  return table(
-    groups,
-    ([{ message }]) => message,
-    {
-      Since: ([first]) => time(first.since_ms),
-      Problem: ([first]) => advice(first.message),
-      "Reported by": (all) => [link("hosts", all[0].member), all.length > 1 && ` and ${all.length - 1} more`],
-    },
-    "No problems.",
   );
 }

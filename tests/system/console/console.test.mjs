@@ -16,6 +16,7 @@ after(cluster.stop);
 const button = (place, name) => place.getByRole("button", { name, exact: true });
 const see = (place, text) => place.getByText(text).first().waitFor();
 const row = (page, text) => page.getByRole("row").filter({ hasText: text });
+const column = (place, name) => place.locator(`td[data-label="${name}"]`).allInnerTexts();
 
 /** Presses a button, and agrees to its question. */
 async function confirm(page, place, name) {
@@ -40,17 +41,137 @@ function story(name, address, body) {
   });
 }
 
-story("a killed host turns red and leaves its service without a reload", "#/hosts?name=web2", async (page) => {
-  const [overview, service] = [await cluster.open("#/overview"), await cluster.open("#/services?name=web")];
+story("killed hosts and their services stay, and turn red without a reload", "#/hosts?name=web2", async (page) => {
+  const overview = await cluster.open("#/overview");
+  const service = await cluster.open("#/services?name=web");
   await overview.locator(".cell.good", { hasText: "web2" }).waitFor();
-  await row(service, "web2").waitFor();
+  await see(service, "3 of 3 healthy");
+  await see(service, "web.service.hive");
+  const { addresses } = await send("GET", "api/v1/members/web2");
   await confirm(page, page, "Kill");
-  await overview.locator(".cell.bad", { hasText: "web2failed" }).waitFor();
-  await row(service, "web2").waitFor({ state: "detached" });
-  await see(page, "web2 failed, and the voters removed it");
+  cluster.type("kill db1");
+  // This group has only hosts whose membership has ended.
+  await overview.locator(".group:has(h3:text-is('Down')) .cell.bad").nth(1).waitFor();
+  await see(overview.locator(".tile.bad"), "0 of 2");
+  await see(row(overview, "0 of 1").locator(".bad"), "down");
+  await see(service, "2 of 3 healthy");
+  await see(row(service, "web2").locator(".bad"), "down");
+
+  await page.reload();
+  await see(page, "This host is down");
+  await see(page.locator("dl"), addresses[0]);
+  await see(page.locator("dl .chip"), "host");
+  await see(row(page, "127.0.1.2").locator(".bad"), "down");
+  await see(page.locator("pre"), "127.0.1.2");
+  await visit(overview, "services");
+  await see(row(overview, "db.service.hive").locator(".bad"), "down");
+  await overview.keyboard.press("/");
+  await overview.keyboard.type("db");
+  await overview.getByRole("link", { name: "db1 down host" }).locator(".bad").waitFor();
+  await overview.getByRole("link", { name: "db down, 0 of 1 service" }).locator(".bad").waitFor();
+
   await button(page, "Start").click();
+  cluster.type("start db1");
   await see(row(service, "web2"), "passing");
+  await see(overview.locator("tr", { hasText: "db.service.hive" }), "1 of 1");
   await Promise.all([overview.close(), service.close()]);
+});
+
+test("a host shows its version, labels and last contact, and its removal keeps the join token", async (t) => {
+  const dns = [
+    "--roles",
+    "dns_processor",
+    "--set",
+    "roles.dns_processor.zones=corp.test.",
+    "--set",
+    "roles.dns_processor.listen=127.0.0.1:0",
+  ];
+  const voter = await cluster.daemon("eu1", "init", ...dns, "--set", "labels=rack=a70");
+  t.after(voter.kill);
+  const { token } = JSON.parse(await voter.tool("--json", "token", "create", "--label", "fleet", "--uses", "5"));
+  const host = await cluster.daemon("edge1", "join", token, "--set", "labels=rack=a7");
+  t.after(host.kill);
+  await host.tool("service", "create", "My.Shop", "--port", "80");
+  const { version } = await send("GET", "api/v1/status");
+  const page = await cluster.open(await voter.ui());
+  t.after(() => page.context().close());
+
+  await button(page, "Search /").click();
+  await page.keyboard.type("rack=a7");
+  await page.getByRole("dialog").getByRole("link", { name: "edge1" }).click();
+  await page.getByRole("link", { name: "my-shop", exact: true }).click();
+  await see(page, /^my-shop.service.corp.test$/);
+  await visit(page, "hosts?search=rack=a7");
+  await see(row(page, "eu1"), version);
+  await see(row(page, "edge1"), /^now$/);
+  await page.getByRole("link", { name: "rack=a7", exact: true }).click();
+  await see(page, "Hosts with the label rack=a7");
+  await row(page, "edge1").waitFor();
+  assert.deepEqual(await column(page, "Host"), ["edge1"]);
+
+  host.kill();
+  await row(page, "edge1").locator("time").waitFor();
+  await button(page, "Drain host").waitFor({ state: "detached" });
+  await see(row(page, "edge1"), version);
+  await confirm(page, page, "Remove host");
+  await see(page, "No host matches");
+  await visit(page, "access");
+  assert.deepEqual(await column(row(page, "fleet"), "Uses left"), ["4"]);
+  assert.doesNotMatch(await voter.tool("members", "--all"), /edge1/);
+  await confirm(page, row(page, "fleet"), "Revoke");
+  await row(page, "fleet").waitFor({ state: "detached" });
+  assert.doesNotMatch(await voter.tool("token", "list"), /fleet/);
+  assert.deepEqual(cluster.errors, []);
+});
+
+story("neither the version nor the zone of older hosts is guessed", "#/logs", async (page) => {
+  const hosts = [{ name: "dns1", reachable: true, roles: ["dns_processor"], labels: [] }];
+  await page.route("**/targets*", (route) => route.fulfill({ json: { hosts: route.request().url().includes("after") ? [] : hosts } }));
+  await visit(page, "hosts");
+  await see(row(page, "dns1").locator("[data-label=Version]"), "unknown");
+  await visit(page, "services?name=web");
+  await see(page.locator("dl"), "unknown");
+});
+
+story("tables sort by value with the keyboard, and a credential is revoked", "", async (page) => {
+  await tool("credential", "create", "ci9", "--right", "read", "--ttl", "400d");
+  await tool("credential", "create", "ci10", "--right", "read", "--ttl", "2d");
+  await tool("credential", "create", "ci11", "--right", "read");
+  await visit(page, "access?search=ci");
+  const labels = async () => (await column(page, "Credential")).map((text) => text.split("\n")[0]).join(" ");
+  for (const [name, direction, expected] of [
+    ["Credential", "ascending", "ci9 ci10 ci11"],
+    ["Expires", "ascending", "ci10 ci9 ci11"],
+    ["Expires", "descending", "ci11 ci9 ci10"],
+  ]) {
+    await button(page, name).press("Enter");
+    await see(page.locator(`th[aria-sort=${direction}] :focus`), name);
+    assert.equal(await labels(), expected);
+  }
+  await page.reload();
+  await confirm(page, row(page, "ci9"), "Revoke");
+  await row(page, "ci9").waitFor({ state: "detached" });
+  assert.equal(await labels(), "ci11 ci10");
+  assert.doesNotMatch(await tool("credential", "list"), /ci9/);
+
+  await page.setViewportSize({ width: 390, height: 860 });
+  await visit(page, "hosts?rows=2&sort-host=Host");
+  await button(page, "Host").click();
+  await page.locator("[aria-sort=descending]").waitFor();
+  assert.deepEqual(await column(page, "Host"), ["web3", "web2"], "hidden rows take part");
+});
+
+story("the warning in the answer to a drain is shown", "", async (page) => {
+  await tool("service", "create", "cache", "--port", "81");
+  // A node warns only if it cannot reach its registry.
+  await page.route("**/drain", async (route) => {
+    const answer = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...answer, warning: "cannot read the registry" } });
+  });
+  await visit(page, "services?name=cache");
+  await confirm(page, page, "Drain");
+  await see(page.getByRole("dialog"), "cannot read the registry");
+  await see(page.locator("dl .off"), "drained");
 });
 
 story("a key is edited, conflicts, and is rolled back", "#/keys?name=settings/colour", async (page) => {
@@ -207,12 +328,16 @@ story("a read-only credential changes nothing, is never stored, and ends with it
   await see(page.locator(".user"), "viewer");
   for (const view of [...views(run), "streams?name=jobs&consumer=worker"]) {
     await visit(page, view);
-    const offered = await page.locator("main :is(button, textarea:not([readonly]))").allInnerTexts();
+    const offered = await page.locator("main :is(button:not(th *), textarea:not([readonly]))").allInnerTexts();
     assert.deepEqual(
       offered.filter((text) => !["Pause", "Show more"].includes(text)),
       [],
       view,
     );
+  }
+  for (const view of ["access", "hosts", "hosts?name=web1"]) {
+    await visit(page, view);
+    await see(page, "log in with a credential that has the right admin");
   }
   const changes = {
     "api/v1/streams/kv/records": { records: [{ subject: "a" }] },
@@ -241,6 +366,8 @@ story("an accessibility checker finds nothing serious, in light, in dark and on 
   await page.evaluate(library("axe-core").source);
   for (const view of views(run)) {
     await visit(page, `${view}${view.includes("?") ? "&" : "?"}rows=10`);
+    assert.doesNotMatch(await page.locator("body").innerText(), /\buser \d|\bPOST |region-eu|undefined|NaN|\[object/, view);
+    assert.deepEqual(await page.locator("th:not(:has(button), :text-is('Actions'))").allInnerTexts(), [], `${view} must sort`);
     for (const [colorScheme, width] of [
       ["light", 1360],
       ["dark", 390],
@@ -287,11 +414,24 @@ test("the link of `hivemind ui` works once, and other sites get nothing", async 
   assert.equal((await fetch(`${cluster.url}lite/nodes/web1/kill`, { method: "POST", headers: { origin } })).status, 403);
 });
 
-story("a lost quorum and a lost connection are shown, and the timeline goes on", "#/keys?name=settings/colour", async (page) => {
+const isGrey = (place) =>
+  place.evaluate((element) =>
+    [...document.querySelectorAll("main *")].some((one) => one.contains(element) && getComputedStyle(one).filter !== "none"),
+  );
+
+story("a lost quorum and a lost connection are shown, and problems and the timeline go on", "#/keys?name=settings/colour", async (page) => {
   await see(page, "+ blue");
   cluster.type("kill voter2\nkill voter3");
   await see(page.getByRole("alert"), "No quorum");
   await see(page.locator(".stale"), "+ blue");
+  await visit(page, "overview");
+  const problems = page.getByRole("region", { name: "Problems" });
+  await see(problems, /quorum|majority/);
+  assert.equal(await isGrey(problems), false);
+  await page.route("**/voters", (route) => route.abort());
+  await page.locator(".stale").waitFor();
+  assert.equal(await isGrey(page.getByRole("region", { name: "Quorums" })), true);
+  assert.equal(await isGrey(problems), false, "the failure of another request does not make them old");
   await visit(page, "timeline?service=web");
   await fetch(`${cluster.webServer}fail`, { method: "POST" });
   await see(page, /web on web1:\d+ fails its check/);

@@ -1,11 +1,13 @@
 // hivemind-lite --demo, the tool, and headless Chromium. HIVEMIND_PROGRAMS names the folder of the program; the default is target/debug.
 
 import { execFile, spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { symlink } from "node:fs/promises";
 
@@ -22,13 +24,29 @@ function printed(child, pattern) {
   });
 }
 
+/** Polls a condition. An error counts as false. */
+async function until(condition) {
+  const limit = AbortSignal.timeout(TIMEOUT_MS);
+  while (!(await condition().catch(() => false))) await sleep(100, undefined, { signal: limit });
+}
+
+async function freeUdpAddress() {
+  const socket = createSocket("udp4").bind(0, "127.0.0.1");
+  await once(socket, "listening");
+  const { port } = socket.address();
+  await once(socket.close(), "close");
+  return `127.0.0.1:${port}`;
+}
+
 export async function start() {
   const folder = mkdtempSync(join(tmpdir(), "console-"));
   const [program, toolPath] = [
     resolve(ROOT, process.env.HIVEMIND_PROGRAMS ?? "target/debug", "hivemind-lite"),
     join(folder, "hivemind-tool"),
   ];
+  const daemonPath = join(folder, "hivemind-node");
   await symlink(program, toolPath);
+  await symlink(program, daemonPath);
   const [env, children] = [{ PATH: process.env.PATH, HOME: folder, XDG_RUNTIME_DIR: folder }, []];
   const run = (path, ...args) => children[children.push(spawn(path, args, { env, stdio: ["pipe", "pipe", "ignore"] })) - 1];
   process.on("exit", () => children.forEach((child) => child.kill()));
@@ -49,6 +67,17 @@ export async function start() {
     tool: async (...args) => (await promisify(execFile)(toolPath, args, { env })).stdout.trim(),
     /** Starts `hivemind ui`, and gives its link. */
     ui: async (...args) => (await printed(run(toolPath, "ui", "--no-browser", ...args), /(http\S+)\n/))[1],
+    /** Runs `init` or `join`, and starts a daemon outside of lite. It has the tokens and settings that the nodes of lite lack. */
+    async daemon(name, ...command) {
+      const config = ["--config", join(folder, `${name}.toml`)];
+      const tool = (...args) => this.tool(...config, ...args);
+      const address = await freeUdpAddress();
+      const network = ["--listen", address, "--address", address, "--http-listen", "127.0.0.1:0"];
+      await tool(...command, "--name", name, "--data-dir", join(folder, name), ...network);
+      const child = run(daemonPath, ...config);
+      await until(async () => JSON.parse(await tool("--json", "status")).phase === "member");
+      return { tool, ui: () => this.ui(...config), kill: () => child.kill("SIGKILL") };
+    },
     /** Writes without a credential. */
     async send(method, path, content) {
       const response = await fetch(url + path, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(content) });
@@ -103,6 +132,7 @@ export const views = (run) => [
   "runs",
   `runs?name=${run}`,
   "logs",
+  "access",
 ];
 
 /** Sends a run, and gives its id. */

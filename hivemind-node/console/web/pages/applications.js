@@ -5,7 +5,8 @@ import { matches } from "../format.js";
 import { resource } from "../live.js";
 import { historyCard } from "../parts/entries.js";
 import { param } from "../router.js";
-import { badge, card, field, heading, link, pending, table } from "../widgets.js";
+import { table } from "../table.js";
+import { badge, card, field, heading, link, pending } from "../widgets.js";
 
 /** @type {Page} */
 export const applications = (signal) => (param("name") ? oneApplication(signal) : allApplications(signal));

@@ -1,127 +1,163 @@
 // All hosts, and one with everything that is known about it.
 
-import { has, session } from "../access.js";
+import { has, lackOfRights, session } from "../access.js";
 import { v1 } from "../api.js";
 import { h } from "../dom.js";
 import { matches } from "../format.js";
 import { resource } from "../live.js";
+import { descriptions, followDescriptions, labelsOf } from "../parts/descriptions.js";
 import { historyCard } from "../parts/entries.js";
-import { HOST_STATES, failedHosts, hostButtons, hostOf, liveHosts } from "../parts/host-list.js";
+import { HOST_STATES, failedHosts, hostButtons, hostsOf, liveHosts, removeButton, roleNames } from "../parts/host-list.js";
 import { NO_SERVICES, instanceTable, liveInstances } from "../parts/instances.js";
-import { here, param } from "../router.js";
-import { badge, card, chips, choice, empty, facts, field, heading, link, pending, problemList, table, time } from "../widgets.js";
+import { problemCard } from "../parts/problems.js";
+import { here, href, param } from "../router.js";
+import { table } from "../table.js";
+import { advice, badge, card, chips, choice, facts, field, heading, hint, link, pending, time } from "../widgets.js";
 
 /** @type {Page} */
 export const hosts = (signal) => (param("name") ? oneHost(signal) : allHosts(signal));
 
-/** @param {Member | undefined} member */
-const rolesOf = (member) => (member ? [member.voting_status, ...member.roles].filter((role) => role !== "none") : []);
+/** @param {Host} host */
+function rolesOf({ name, member }) {
+  const roles = member ? [member.voting_status, ...roleNames(member.roles)].filter((role) => role !== "none") : [];
+  return descriptions.ephemeral?.has(name) ? [...roles, "ephemeral"] : roles;
+}
 
 /** @param {Host} host */
-const stateOf = ({ state, failed_ms, member }) => [badge(state), h("span.note", {}, failed_ms ? time(failed_ms) : member?.drain_reason)];
+const stateOf = ({ state, member }) => [badge(state), h("span.note", {}, member?.drain_reason)];
+
+/** @param {Host} host */
+const versionOf = ({ name }) => descriptions.byName?.get(name)?.version;
+
+/** @param {Host} host */
+function version(host) {
+  if (!descriptions.byName && !descriptions.failure) return "…";
+  return versionOf(host) ?? h("span.note", { title: "Hosts report their version since 0.1.2" }, "unknown");
+}
+
+/** The neighbors of a host that is up probe it all the time. @param {Host} host */
+function lastContactOf({ name, state, failed_ms }) {
+  if (state === "up" || state === "drained") return Infinity;
+  return descriptions.byName?.get(name)?.last_contact_ms ?? failed_ms;
+}
+
+/** @param {Host} host */
+function lastContact(host) {
+  const ms = lastContactOf(host);
+  if (ms === undefined) return h("span.note", {}, "unknown");
+  return ms === Infinity ? "now" : time(ms);
+}
+
+/** @param {Host} host */
+const labelLinks = ({ name }) => labelsOf(name).map((label) => h("a.chip", { href: href("hosts", { label }) }, label));
+
+const descriptionHint = () => hint(descriptions.failure && `Versions and labels are missing or old: ${descriptions.failure}`);
+
+function rightsNote() {
+  const lack = lackOfRights("drain or remove hosts");
+  return lack && h("p.note", {}, advice(lack));
+}
 
 /** @type {Page} */
 function allHosts(signal) {
-  const [list, buttons] = [liveHosts(signal), hostButtons(signal)];
+  const list = liveHosts(signal);
+  const buttons = hostButtons(signal);
+  const neighborhood = param("neighborhood");
+  const label = param("label");
+  followDescriptions(signal);
+  const hostTable = (/** @type {Host[]} */ found) =>
+    table(
+      found.toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state)),
+      ({ name }) => name,
+      {
+        Host: { cell: ({ name }) => link("hosts", name), order: ({ name }) => name },
+        State: { cell: stateOf, order: ({ state }) => HOST_STATES.indexOf(state) },
+        "Last contact": { cell: lastContact, order: lastContactOf },
+        Version: { cell: version, order: versionOf },
+        Roles: (host) => chips(rolesOf(host)),
+        Labels: found.some(({ name }) => labelsOf(name).length) && labelLinks,
+        Address: ({ member }) => h("span.mono", {}, member && (member.addresses[0] ?? "behind NAT")),
+        Actions: has(session.access?.lite ? "write" : "admin") && ((host) => [buttons(host), host.state === "down" && removeButton(host)]),
+      },
+      "No host matches. To add one, run `hivemind token create`.",
+    );
   return () => {
-    const [search, wanted, neighborhood] = [param("search"), param("state"), param("neighborhood")];
-    const isFound = (/** @type {Host} */ { name, state, member }) =>
-      (!wanted || state === wanted) &&
-      (!neighborhood || String(member?.neighborhood) === neighborhood) &&
-      matches(search, name, ...rolesOf(member), ...(member?.addresses ?? []));
-    const found = list
-      .all()
-      ?.filter(isFound)
-      .toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state));
+    const search = param("search");
+    const state = param("state");
+    const isFound = (/** @type {Host} */ host) =>
+      (!state || host.state === state) &&
+      (!neighborhood || String(host.member?.neighborhood) === neighborhood) &&
+      (!label || labelsOf(host.name).includes(label)) &&
+      (!search || matches(search, host.name, versionOf(host), ...labelsOf(host.name), ...rolesOf(host), ...(host.member?.addresses ?? [])));
+    const found = list.all()?.filter(isFound);
     return [
       heading(
-        neighborhood ? `Hosts of neighborhood ${neighborhood}` : "Hosts",
-        neighborhood && h("a", { href: here({ neighborhood: "" }) }, "All hosts"),
-        field("Name, role or address", "search"),
+        `Hosts${neighborhood && ` of neighborhood ${neighborhood}`}${label && ` with the label ${label}`}`,
+        (neighborhood || label) && h("a", { href: here({ neighborhood: "", label: "" }) }, "All hosts"),
+        field("Name, label, role, address", "search"),
         choice("State", "state", [["", "All states"], ...HOST_STATES]),
       ),
-      h(
-        "section.card",
-        {},
-        found
-          ? table(
-              found,
-              ({ name }) => name,
-              {
-                Host: ({ name }) => link("hosts", name),
-                State: stateOf,
-                Roles: ({ member }) => chips(rolesOf(member)),
-                Address: ({ member }) => h("span.mono", {}, member && (member.addresses[0] ?? "behind NAT")),
-                Actions: has(session.access?.lite ? "write" : "admin") && buttons,
-              },
-              "No host matches. To add one, run `hivemind token create`.",
-            )
-          : pending(list.members),
-      ),
+      h("section.card", {}, descriptionHint(), found ? hostTable(found) : pending(list.members)),
+      rightsNote(),
     ];
   };
 }
 
-/** A valid name shortly before this one, because the list of labels starts after a name. @param {string} name */
-function nameBefore(name) {
-  const [stem, last] = [name.slice(0, -1), parseInt(name.slice(-1), 36)];
-  return last > 0 ? (stem + (last - 1).toString(36)).padEnd(63, "z") : stem.replace(/-+$/, "");
+/** @param {Host} host */
+function hostFacts(host) {
+  const { member } = host;
+  const labels = labelLinks(host);
+  const ofMember = member && {
+    Roles: chips(rolesOf(host)),
+    Addresses: h("span.mono", {}, member.addresses.join(", ") || "behind NAT"),
+    Grants: member.grants.length ? chips(member.grants) : "none",
+  };
+  return facts({
+    State: stateOf(host),
+    "Last contact": lastContact(host),
+    Version: version(host),
+    Labels: labels.length ? labels : "none",
+    ...ofMember,
+  });
 }
 
 /** @type {Page} */
 function oneHost(signal) {
-  const [name, instances, buttons, failed] = [param("name"), liveInstances(signal), hostButtons(signal), failedHosts(signal)];
+  const name = param("name");
+  const instances = liveInstances(signal);
+  const buttons = hostButtons(signal);
+  const failed = failedHosts(signal);
   /** @type {import("../live.js").Resource<{member?: Member, problems?: Problem[]}>} */
   const details = resource(signal, v1(["members", name, "history"]));
-  /** @type {import("../live.js").Resource<{seq: number, contents: {kind: string, json?: unknown, base64?: string}[]}>} */
-  const config = resource(signal, v1(["configs", name]));
-  /** @type {import("../live.js").Resource<{hosts: {name: string, labels: string[]}[]}>} */
-  const targets = resource(signal, v1(["targets"], { after: nameBefore(name) }), 60_000);
+  /** @type {import("../live.js").Resource<{contents: {kind: string, json?: unknown, base64?: string}[]}>} */
+  const config = resource(signal, v1(["configs", name], { down: "true" }));
   const history = historyCard(signal, "History", { host: name }, () => [details, config, failed].forEach(({ refresh }) => refresh()));
+  followDescriptions(signal);
   return () => {
-    const [member, problems = []] = [details.data?.member, details.data?.problems];
-    const failure = failed.data?.failed.find((one) => one.name === name);
-    const host = member ? hostOf(member) : { name, state: failure ? "failed" : "not a member", ...failure };
-    const labels = targets.data?.hosts.find((one) => one.name === name)?.labels ?? [];
+    const member = details.data?.member;
+    const listed = hostsOf(member ? [member] : [], failed.data?.failed ?? []).find((one) => one.name === name);
+    const host = listed ?? { name, state: "not a member", isMember: false };
+    const own = [...(instances.items?.values() ?? [])].filter((one) => one.host === name);
+    const services = instanceTable(own, "service", member ? NO_SERVICES : "No services of this host are known.");
     const sections = Object.fromEntries(config.data?.contents.map(({ kind, json, base64 }) => [kind, json ?? base64]) ?? []);
-    const known = member && {
-      Roles: chips(rolesOf(member)),
-      Addresses: h("span.mono", {}, member.addresses.join(", ") || "behind NAT"),
-      Grants: chips(member.grants),
-      Neighborhood: member.neighborhood,
-      Id: member.id,
-    };
+    const noConfig = member ? "It publishes nothing. The role `host` does that." : "No config of this host is known.";
     return [
-      heading(name, buttons(host)),
-      problems.length > 0 && card("Problems", problemList(problems)),
-      card(
-        "Services",
-        instances.items
-          ? instanceTable(
-              [...instances.items.values()].filter((one) => one.host === name),
-              "service",
-              member ? NO_SERVICES : "Only members have services.",
-            )
-          : pending(instances),
-      ),
+      heading(name, buttons(host), (listed || descriptions.byName?.has(name)) && removeButton(host)),
+      host.state === "down" &&
+        h("p.banner.bad", {}, h("strong", {}, "This host is down."), "Its addresses, roles and services are the last known ones."),
+      problemCard(details.data?.problems ?? [], details.isCurrent()),
       h(
-        "div.columns",
+        "div.columns.narrow",
         {},
+        card("Host", [descriptionHint(), listed || details.data ? hostFacts(host) : pending(details)]),
         history(),
-        card(
-          "Host",
-          details.data ? facts({ State: stateOf(host), Labels: labels.length ? chips(labels) : "none", ...known }) : pending(details),
-        ),
       ),
+      card("Services", instances.items ? services : pending(instances)),
       card(
         "Config",
-        config.data
-          ? h("pre", { tabindex: 0 }, JSON.stringify(sections, null, 2))
-          : config.refusal
-            ? empty("It publishes nothing. The role `host` does that.")
-            : pending(config),
-        config.data && h("span.note", {}, `version ${config.data.seq}`),
+        config.data ? h("pre", { tabindex: 0 }, JSON.stringify(sections, null, 2)) : pending({ refusal: config.refusal && noConfig }),
       ),
+      rightsNote(),
     ];
   };
 }

@@ -4,7 +4,8 @@ import { h } from "../dom.js";
 import { matches, readable } from "../format.js";
 import { tail } from "../parts/tail.js";
 import { go, param } from "../router.js";
-import { badge, card, choice, empty, field, heading, link, pending, table, time, toneOf } from "../widgets.js";
+import { table, timeColumn } from "../table.js";
+import { badge, card, choice, empty, field, heading, link, pending, toneOf } from "../widgets.js";
 
 const METHOD = ".event.syslogforwarding.";
 const LEVELS = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
@@ -66,8 +67,11 @@ export function logs(signal) {
               items,
               (one) => one.revision,
               {
-                Time: (one) => time(one.ms),
-                Level: (one) => (toneOf(one.level) === "off" ? h("span.note", {}, one.level) : badge(one.level)),
+                Time: timeColumn((one) => one.ms),
+                Level: {
+                  cell: (one) => (toneOf(one.level) === "off" ? h("span.note", {}, one.level) : badge(one.level)),
+                  order: (one) => LEVELS.indexOf(one.level),
+                },
                 Host: (one) => link("hosts", one.host),
                 Program: (one) => one.program,
                 Message: (one) => h("span.mono", {}, one.text),

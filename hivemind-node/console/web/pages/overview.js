@@ -8,7 +8,11 @@ import { resource } from "../live.js";
 import { clusterMap, legend } from "../parts/cluster-map.js";
 import { historyCard } from "../parts/entries.js";
 import { liveHosts } from "../parts/host-list.js";
-import { badge, card, heading, pending, problemList, table, tile } from "../widgets.js";
+import { liveInstances } from "../parts/instances.js";
+import { problemCard } from "../parts/problems.js";
+import { serviceTable, servicesOf } from "../parts/service-list.js";
+import { table } from "../table.js";
+import { badge, card, heading, pending, tile } from "../widgets.js";
 
 /** @param {Voters["groups"][number]} group */
 const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, "failure") : "no quorum");
@@ -28,15 +32,31 @@ function progressOf(copy) {
 
 /** @param {CopyProgress[]} copies */
 function progressCard(copies) {
-  /** @type {Record<string, (copy: CopyProgress) => Child>} */
-  const columns = { Region: ({ region }) => region, Host: ({ member }) => member.name ?? member.id, Progress: progressOf };
-  const rows = table(copies, ({ region, member }) => `${region}/${member.id}`, columns, "");
+  const rows = table(
+    copies,
+    ({ region, member }) => `${region}/${member.id}`,
+    {
+      Region: ({ region }) => region,
+      Host: ({ member }) => member.name ?? member.id,
+      Progress: { cell: progressOf, order: (copy) => copy.fetched_bytes },
+    },
+    "",
+  );
   return copies.length > 0 && card("Transfers and repairs", rows);
+}
+
+/** Counts the items in a state. It is red if one is down. @param {string} label @param {{state: string}[] | undefined} items @param {string} good */
+function stateTile(label, items, good) {
+  if (!items) return tile(label, "…", "");
+  const amount = (/** @type {string} */ wanted) => items.filter(({ state }) => state === wanted).length;
+  const down = amount("down");
+  return tile(label, `${number(amount(good))} of ${number(items.length)}`, `${down ? number(down) : "none"} down`, down > 0);
 }
 
 /** @type {Page} */
 export function overview(signal) {
   const hosts = liveHosts(signal);
+  const instances = liveInstances(signal);
   /** @type {import("../live.js").Resource<Voters>} */
   const voters = resource(signal, v1(["voters"]), 5000);
   /** @type {import("../live.js").Resource<{problems: Problem[], complete: boolean}>} */
@@ -49,6 +69,8 @@ export function overview(signal) {
     if (session.access && !session.access.right)
       return [heading("Overview"), card("Your credential has only grants on records", h("a", { href: "#/keys" }, "Open the keys"))];
     const [all, found, groups] = [hosts.all(), problems.data?.problems, voters.data?.groups];
+    const services = instances.items && servicesOf(instances.items.values());
+    const failing = services?.filter(({ state }) => state === "down" || state === "degraded") ?? [];
     const [weakest] =
       groups
         ?.filter(({ region }) => !region || region === "global")
@@ -58,16 +80,24 @@ export function overview(signal) {
       h(
         "div.tiles",
         {},
-        tile("Hosts up", all ? number(all.filter(({ state }) => state === "up").length) : "…", all && `of ${number(all.length)}`),
-        tile("Leader", voters.data ? (voters.data.leader?.name ?? "none") : "…", voters.data && `term ${voters.data.term}`),
-        tile("Survives", weakest ? survives(weakest) : "…", weakest && `among ${count(weakest.copies.length, "voter")}`),
+        stateTile("Hosts up", all, "up"),
+        stateTile("Healthy services", services, "healthy"),
+        tile("Leader", voters.data ? (voters.data.leader?.name ?? "none") : "…", "of the voters", voters.data && !voters.data.leader),
+        tile(
+          "Survives",
+          weakest ? survives(weakest) : "…",
+          weakest && `among ${count(weakest.copies.length, "voter")}`,
+          weakest && !weakest.has_quorum,
+        ),
         tile(
           "Problems",
           found ? new Set(found.map(({ message }) => message)).size : "…",
           problems.data?.complete ? "in the whole cluster" : "some hosts have not reported yet",
+          Boolean(found?.length),
         ),
       ),
-      Boolean(found?.length) && card("Problems", problemList(found ?? [])),
+      problemCard(found ?? [], problems.isCurrent()),
+      failing.length > 0 && card("Failing services", serviceTable(failing, [], "")),
       progressCard(voters.data?.progress ?? []),
       card("Cluster", all ? clusterMap(all, voters.data?.leader?.name) : pending(hosts.members), all && legend(all)),
       h(
@@ -81,12 +111,12 @@ export function overview(signal) {
                 groups,
                 ({ region }) => region ?? "",
                 {
-                  Group: ({ region }) => region ?? "members",
+                  Group: ({ region }) => (region ? `region ${region}` : "cluster"),
                   Voters: ({ copies }) =>
                     copies.map(({ member, state }) =>
                       badge(state, `${member.name ?? member.id}${state === "current" ? "" : `: ${state.replace("_", " ")}`}`),
                     ),
-                  Survives: survives,
+                  Survives: { cell: survives, order: (group) => (group.has_quorum ? group.tolerated_failures : -1) },
                 },
                 "No voter answers.",
               )

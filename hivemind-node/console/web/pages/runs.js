@@ -8,7 +8,8 @@ import { messageOf, number } from "../format.js";
 import { repeat, resource, sleep } from "../live.js";
 import { liveTimeline } from "../parts/entries.js";
 import { here, param } from "../router.js";
-import { badge, card, empty, facts, heading, link, pending, table, time } from "../widgets.js";
+import { table, timeColumn } from "../table.js";
+import { badge, card, empty, facts, heading, link, pending, time } from "../widgets.js";
 
 const INTERVAL_MS = 200;
 /** Only the end of a longer output is shown. */
@@ -48,8 +49,8 @@ function allRuns(signal) {
             {
               Run: ({ id }) => link("runs", id),
               Command: command,
-              Targets: progress,
-              Sent: ({ time_ms }) => time(time_ms),
+              Targets: { cell: progress, order: ({ targets }) => targets },
+              Sent: timeColumn(({ time_ms }) => time_ms),
               Author: ({ author }) => h("span.note", {}, author),
             },
             "No runs yet. Try `hivemind run --on 'web*' -- uptime`.",
@@ -107,7 +108,7 @@ function oneRun(signal) {
             {
               Host: ({ host }) => h("a", { href: here({ host }) }, host),
               State: ({ host, state, exit_status, reason }) => [
-                exit_status ? badge("failed", `status ${exit_status}`) : badge(state),
+                exit_status ? badge("failed", `exit status ${exit_status}`) : badge(state),
                 h("span.note", {}, reason ?? (unreachable?.includes(host) && "not reachable")),
               ],
             },

@@ -9,7 +9,8 @@ import { count, duration, matches, number, readable, size } from "../format.js";
 import { resource } from "../live.js";
 import { inRegion, regionChoice, tail } from "../parts/tail.js";
 import { go, here, param } from "../router.js";
-import { badge, card, chips, field, heading, link, pending, table, tile, time } from "../widgets.js";
+import { numberColumn, table, timeColumn } from "../table.js";
+import { badge, card, chips, field, heading, link, pending, tile } from "../widgets.js";
 
 /** Each rate and each lag takes a request, so the list has them only for this many streams. */
 const MAX_CHARTED = 12;
@@ -24,9 +25,14 @@ function activity(signal, name, ms) {
   /** @type {import("../live.js").Resource<{consumers: Consumer[]}>} */
   const consumers = resource(signal, v1(["streams", name, "consumers"], inRegion()), ms);
   const lags = sampler();
-  const rate = () =>
-    written.data && sparkline(written.data.counts, `${number(((written.data.counts.at(-1) ?? 0) * 1000) / written.data.step_ms)}/s`);
-  return { consumers, rate, lag: (/** @type {Consumer | undefined} */ one) => one && sparkline(lags(one, one.lag), number(one.lag)) };
+  const perSecond = () => (written.data ? ((written.data.counts.at(-1) ?? 0) * 1000) / written.data.step_ms : 0);
+  const rate = () => written.data && sparkline(written.data.counts, `${number(perSecond())}/s`);
+  return {
+    consumers,
+    perSecond,
+    rate,
+    lag: (/** @type {Consumer | undefined} */ one) => one && sparkline(lags(one, one.lag), number(one.lag)),
+  };
 }
 
 /** @type {Page} */
@@ -40,6 +46,7 @@ function allStreams(signal) {
     if (!charted.has(name) && charted.size < MAX_CHARTED) charted.set(name, activity(signal, name, 10_000));
     return charted.get(name);
   };
+  const slowest = (/** @type {Stream} */ one) => chartsOf(one)?.consumers.data?.consumers.toSorted((a, b) => b.lag - a.lag)[0];
   return () => [
     heading("Streams", regions(), field("Name", "search")),
     h(
@@ -51,10 +58,10 @@ function allStreams(signal) {
             ({ name }) => name,
             {
               Stream: (one) => [link("streams", one.name, { region: param("region") }), " ", one.table && chips(["table"])],
-              Records: (one) => number(one.records),
-              Size: (one) => sparkline(sizes(one, one.bytes), size(one.bytes)),
-              "Rate, 5 min": (one) => chartsOf(one)?.rate(),
-              "Highest lag": (one) => chartsOf(one)?.lag(chartsOf(one)?.consumers.data?.consumers.toSorted((a, b) => b.lag - a.lag)[0]),
+              Records: numberColumn((one) => one.records),
+              Size: { cell: (one) => sparkline(sizes(one, one.bytes), size(one.bytes)), order: (one) => one.bytes },
+              "Rate, 5 min": { cell: (one) => chartsOf(one)?.rate(), order: (one) => chartsOf(one)?.perSecond() },
+              "Highest lag": { cell: (one) => chartsOf(one)?.lag(slowest(one)), order: (one) => slowest(one)?.lag },
               Consumers: (one) => one.consumers,
             },
             "No such streams. Run `hivemind stream create orders --keep 1h`.",
@@ -99,10 +106,15 @@ function oneStream(signal) {
               {
                 Consumer: (one) => one.name,
                 Filter: (one) => h("span.mono", {}, one.filter),
-                Lag: lag,
-                "In work": (one) => number(one.pending),
-                Failed: (one) =>
-                  one.failed ? h("a", { href: here({ consumer: one.name }) }, badge("failed", count(one.failed, "failed record"))) : "none",
+                Lag: { cell: lag, order: (one) => one.lag },
+                "In work": numberColumn((one) => one.pending),
+                Failed: {
+                  cell: (one) =>
+                    one.failed
+                      ? h("a", { href: here({ consumer: one.name }) }, badge("failed", count(one.failed, "failed record")))
+                      : "none",
+                  order: (one) => one.failed,
+                },
               },
               `No consumers. Run \`hivemind consumer create ${data.name} NAME\`.`,
             )
@@ -134,7 +146,7 @@ function newestRecords(signal, { name, revision }) {
             found,
             (one) => one.revision,
             {
-              Time: (one) => time(one.time_ms),
+              Time: timeColumn((one) => one.time_ms),
               Subject: (one) => h("span.mono", {}, one.subject),
               Content: (one) => h("span.mono", {}, one.text),
               Author: (one) => h("span.note", {}, one.author),
@@ -165,9 +177,9 @@ function failedRecords(signal, stream, consumer) {
             failed,
             (one) => one.revision,
             {
-              Time: (one) => time(one.time_ms),
-              Subject: (one) => h("span.mono", {}, one.subject),
               Revision: (one) => one.revision,
+              Time: timeColumn((one) => one.time_ms),
+              Subject: (one) => h("span.mono", {}, one.subject),
               Attempts: (one) => one.attempts,
               Actions: isWritable && ((one) => action("Retry", () => retry([one]))),
             },

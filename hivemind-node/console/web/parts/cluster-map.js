@@ -34,7 +34,7 @@ export function clusterMap(hosts, leader) {
   };
   const neighborhoods = [
     ...Map.groupBy(
-      hosts.filter((host) => host.member),
+      hosts.filter((host) => host.isMember),
       (host) => host.member?.neighborhood ?? 0,
     ),
   ].toSorted(([a], [b]) => a - b);
@@ -44,9 +44,12 @@ export function clusterMap(hosts, leader) {
     hosts.length <= MAX_NAMED
       ? [
           neighborhoods.map(([id, members]) =>
-            group(`Neighborhood ${id}`, members.toSorted((a, b) => Number(isVoter(b)) - Number(isVoter(a))).map(cell)),
+            group(
+              neighborhoods.length > 1 ? `Neighborhood ${id}` : "Members",
+              members.toSorted((a, b) => Number(isVoter(b)) - Number(isVoter(a))).map(cell),
+            ),
           ),
-          group("Removed as failed", hosts.filter((host) => !host.member).map(cell)),
+          group("Down", hosts.filter((host) => !host.isMember).map(cell)),
         ]
       : [
           group("Voters", hosts.filter(isVoter).map(cell)),
@@ -54,6 +57,7 @@ export function clusterMap(hosts, leader) {
             "Not up",
             hosts
               .filter((host) => host.state !== "up")
+              .toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state))
               .slice(0, 20)
               .map(cell),
           ),

@@ -4,7 +4,7 @@ import { v1 } from "../api.js";
 import { h } from "../dom.js";
 import { follow } from "../live.js";
 import { href } from "../router.js";
-import { advice, card, empty, pending, time } from "../widgets.js";
+import { advice, card, empty, hint, pending, time } from "../widgets.js";
 
 /** @param {AbortSignal} signal @param {Query & {limit: number}} query @param {(entry: Entry) => void} [onEntry] */
 export function liveTimeline(signal, query, onEntry) {
@@ -62,14 +62,7 @@ export function entryList({ entries, missing, next }) {
   const nothing = next
     ? "The newest changes have no such entry. Older ones may."
     : "Nothing has changed in this time. Joins, health, drains and writes appear here as they happen.";
-  return [
-    h(
-      "div",
-      {},
-      missing.map((text) => h("p.hint", {}, advice(text))),
-    ),
-    entries.length ? h("ol.entries", {}, entries.map(row)) : empty(nothing),
-  ];
+  return [h("div", {}, missing.map(hint)), entries.length ? h("ol.entries", {}, entries.map(row)) : empty(nothing)];
 }
 
 /** A card with the last entries. @param {AbortSignal} signal @param {string} title @param {Query} filter @param {(entry: Entry) => void} [onEntry] */

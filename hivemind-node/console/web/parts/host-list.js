@@ -1,4 +1,4 @@
-// Members and failed hosts with their states, and what an operator can do with them.
+// All hosts with their states, also those that are down, and what an operator can do with them.
 
 import { has, session } from "../access.js";
 import { post, v1 } from "../api.js";
@@ -6,28 +6,36 @@ import { action } from "../dialogs.js";
 import { liveList, resource } from "../live.js";
 
 /** The worst first. */
-export const HOST_STATES = ["failed", "unreachable", "restarting", "unknown", "drained", "up"];
+export const HOST_STATES = ["down", "restarting", "unknown", "drained", "up"];
 
-/** @param {Member} member @returns {Host} */
-export const hostOf = (member) => ({
-  name: member.name,
-  state: member.state === "reachable" ? (member.drained ? "drained" : "up") : member.state,
-  member,
-});
+/** @param {Member} member */
+function stateOf({ state, drained }) {
+  if (state === "reachable") return drained ? "drained" : "up";
+  return state === "unreachable" ? "down" : state;
+}
 
-/** @param {AbortSignal} signal @returns {import("../live.js").Resource<{failed: {name: string, failed_ms: number}[]}>} */
+/** Sorted by name. The list of members is the newer one. @param {Iterable<Member>} members @param {FailedHost[]} failed */
+export function hostsOf(members, failed) {
+  /** @type {Map<string, Host>} */
+  const hosts = new Map(failed.map((host) => [host.name, { ...host, state: "down", isMember: false }]));
+  for (const member of members) {
+    const { name } = member;
+    hosts.set(name, { name, state: stateOf(member), member, isMember: true });
+  }
+  return [...hosts.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The API lists regions among the roles. @param {string[]} roles */
+export const roleNames = (roles) => roles.map((role) => role.replace(/^region-/, "region "));
+
+/** @param {AbortSignal} signal @returns {import("../live.js").Resource<{failed: FailedHost[]}>} */
 export const failedHosts = (signal) => resource(signal, v1(["failed"]));
 
 /** @param {AbortSignal} signal */
 export function liveHosts(signal) {
   const failed = failedHosts(signal);
   const members = liveList(signal, v1(["members"]), "member", (/** @type {Member} */ { name }) => name, failed.refresh);
-  /** Sorted by name. @returns {Host[] | undefined} */
-  const all = () => {
-    const { items } = members;
-    const gone = (failed.data?.failed ?? []).filter(({ name }) => !items?.has(name)).map((host) => ({ ...host, state: "failed" }));
-    return items && [...[...items.values()].map(hostOf), ...gone].toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  };
+  const all = () => members.items && hostsOf(members.items.values(), failed.data?.failed ?? []);
   return { members, all };
 }
 
@@ -43,9 +51,23 @@ export function drainButton(name, isDrained) {
   return action("Drain host", (reason) => post(v1(["members", name, "drain"]), { reason: reason || undefined }), question);
 }
 
+/** @param {Host} host */
+export function removeButton({ name, state, member, isMember }) {
+  const text = [
+    state !== "down" && isMember && "This host is not down. ",
+    member?.voting_status === "voter" && "It is a voter, so the cluster may survive fewer failures afterwards. ",
+    "The cluster forgets the host and its services, and frees its name. To return, it must join again with an empty data folder. ",
+    "Its join token stays valid.",
+  ];
+  // With the id, the node refuses if another machine has taken the name meanwhile.
+  const body = { keep_token: true, id: isMember ? member?.id : undefined };
+  const remove = () => post(v1(["members", name, "evict"]), body);
+  return session.access?.manages_hosts && action("Remove host", remove, { title: `Remove ${name}?`, text });
+}
+
 /** @type {Record<string, [label: string, warning?: string]>} */
 const LITE_ACTIONS = {
-  kill: ["Kill", "It stops as in a crash. Watch its neighbors notice that, the voters remove it, and its services leave DNS."],
+  kill: ["Kill", "It stops as in a crash. Watch its neighbors notice that, the host turn red, and its services leave DNS."],
   isolate: ["Isolate", "It keeps running, but reaches no other node until you reconnect it."],
   start: ["Start"],
   heal: ["Reconnect"],
@@ -55,7 +77,7 @@ const LITE_ACTIONS = {
 export function hostButtons(signal) {
   /** @type {import("../live.js").Resource<Record<string, string[]>> | undefined} */
   let nodes;
-  return (/** @type {Host} */ { name, member }) => {
+  return (/** @type {Host} */ { name, member, isMember }) => {
     if (session.access?.lite && has("write")) nodes ??= resource(signal, "lite/nodes");
     const button = (/** @type {string} */ verb) => {
       const [label, text] = LITE_ACTIONS[verb];
@@ -66,6 +88,6 @@ export function hostButtons(signal) {
       );
     };
     const verbs = nodes?.data?.[name];
-    return [member && drainButton(name, member.drained), Array.isArray(verbs) && verbs.map(button)];
+    return [isMember && member && drainButton(name, member.drained), Array.isArray(verbs) && verbs.map(button)];
   };
 }

@@ -5,7 +5,8 @@ import { post, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { h } from "../dom.js";
 import { liveList } from "../live.js";
-import { advice, badge, chips, link, table } from "../widgets.js";
+import { table } from "../table.js";
+import { advice, badge, chips, link, rankOf } from "../widgets.js";
 import { drainButton } from "./host-list.js";
 
 export const NO_SERVICES = "No services yet. On a host, run `hivemind service create web --port 8080`.";
@@ -14,10 +15,13 @@ export const NO_SERVICES = "No services yet. On a host, run `hivemind service cr
 const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}`;
 
 /** @param {AbortSignal} signal */
-export const liveInstances = (signal) => liveList(signal, v1(["services"]), "service", keyOf);
+export const liveInstances = (signal) => liveList(signal, v1(["services"], { down: "true" }), "service", keyOf);
+
+/** @param {Instance} instance */
+export const healthOf = ({ status }) => (["draining", "maintenance"].includes(status) ? "drained" : status.replace("unknown", "down"));
 
 /** Only the node of a host can drain a single instance. @param {Instance} instance */
-function buttons({ name, host, port, id, status, member_id }) {
+function buttons({ name, host, port, id, status, member_id, down_since_ms }) {
   const path = (/** @type {string} */ verb) => v1(["host", id ? "instances" : "services", id ?? `${name}:${port}`, verb]);
   const question = {
     title: `Drain ${name} on ${host}?`,
@@ -28,7 +32,7 @@ function buttons({ name, host, port, id, status, member_id }) {
     status === "draining"
       ? action("Resume", () => post(path("resume")))
       : action("Drain", (reason) => post(path("drain"), { reason: reason || undefined }), question);
-  return [host === session.status?.name && single, member_id && drainButton(host, status === "maintenance")];
+  return [host === session.status?.name && single, member_id && !down_since_ms && drainButton(host, status === "maintenance")];
 }
 
 /** @param {Instance[]} instances @param {"service" | "host"} by @param {string} ifEmpty */
@@ -40,10 +44,10 @@ export function instanceTable(instances, by, ifEmpty) {
     {
       Service: by === "service" && (({ name }) => link("services", name)),
       Host: by === "host" && (({ host, member_id }) => (member_id ? link("hosts", host) : host)),
-      Health: ({ status, output, reason }) => [
-        badge(status === "unknown" ? "down" : status),
-        output && !reason?.includes(output) && h("p.note", {}, output),
-      ],
+      Health: {
+        cell: (one) => [badge(healthOf(one)), one.output && !one.reason?.includes(one.output) && h("p.note", {}, one.output)],
+        order: (one) => rankOf(healthOf(one)),
+      },
       Address: ({ name, port, address, host_name, tags, all_tags, meta, id }) => [
         h("span.mono", {}, host_name ? `${host_name}:${port}` : address),
         " ",
