@@ -42,3 +42,25 @@ fn wrong_arguments_build_nothing() {
         assert_eq!(CommandOutput::new(&script().args(arguments).timed_output().unwrap()).status, 2, "{arguments:?}");
     }
 }
+
+fn shell(script: &str) -> String {
+    CommandOutput::new(&Command::new("sh").args(["-ec", script]).current_dir(folder()).timed_output().unwrap()).success()
+}
+
+#[test]
+fn the_release_has_the_licences_of_all_that_is_linked() {
+    let notices = shell("dpkg-deb --fsys-tarfile *.deb | tar -xO ./usr/share/doc/hivemind/third-party/NOTICES");
+    // lz4 is C code inside a crate, and the crate fxhash has no file with its licence.
+    for part in
+        ["== libc6 ", "== foca ", "== imbl ", "== fxhash ", "Yann Collet", "Mozilla Public License Version 2.0", "GNU LESSER GENERAL"]
+    {
+        assert!(notices.contains(part), "{part}");
+    }
+}
+
+#[test]
+fn lintian_finds_nothing_in_the_package() {
+    // Only `release --program` skips the compression, to save time.
+    let uncompressed = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
+    assert_eq!(shell(&format!("lintian --fail-on error,warning --suppress-tags {uncompressed} *.deb")), "");
+}
