@@ -172,11 +172,7 @@ impl DataFolder {
         let io_error = |error| DataFolderError::new(path, error);
         let path = &std::path::absolute(path).map_err(io_error)?;
         create_private_folder(path).map_err(io_error)?;
-        let mut names: Vec<String> = Vec::new();
-        for entry in fs::read_dir(path).map_err(io_error)? {
-            names.push(entry.map_err(io_error)?.file_name().to_string_lossy().into_owned());
-        }
-        names.sort_unstable();
+        let names = hivemind_storage::content_names(path).map_err(io_error)?;
         let has_format = names.iter().any(|name| name == FORMAT_FILE);
         // A crash may have left an unfinished format file.
         let may_exist = |name: &str| has_format || name == LOCK_FILE || UNFINISHED_FORMAT_FILES.contains(&name);
@@ -392,6 +388,13 @@ mod tests {
         fs::create_dir_all(&node).unwrap();
         fs::write(node.join(IDENTITY_FILE), "").unwrap();
         node
+    }
+
+    #[test]
+    fn a_new_volume_counts_as_empty() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("lost+found")).unwrap();
+        assert!(!DataFolder::open(folder.path()).unwrap().is_bootstrapped());
     }
 
     #[test]

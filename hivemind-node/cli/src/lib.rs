@@ -74,6 +74,7 @@ pub fn main() -> ExitCode {
 }
 
 async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
+    stop_signals::handle_as_first_process()?;
     if let Some(result) = legacy::run(&cli.server, printer).await {
         return result;
     }

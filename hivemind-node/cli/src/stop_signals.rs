@@ -2,9 +2,11 @@
 
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 
 use hivemind_process::process_tree;
-use rustix::process::Signal;
+use rustix::process::{Signal, getpid};
+use signal_hook::flag::register_conditional_shutdown;
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithOrigin;
 use signal_hook::low_level::emulate_default_handler;
@@ -18,6 +20,27 @@ const QUEUE: usize = 8;
 
 static HAS_ARRIVED: AtomicBool = AtomicBool::new(false);
 static IS_INTERRUPT_TYPED: AtomicBool = AtomicBool::new(false);
+/// False once the command handles the signals itself.
+static ENDS_AT_ONCE: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(AtomicBool::new(true)));
+
+/// Lets SIGINT and SIGTERM end this process if it is the first one of a container. Linux drops the signals for which that one has no handler.
+pub(crate) fn handle_as_first_process() -> Result<(), CliError> {
+    if getpid().is_init() {
+        for signal in [Signal::INT.as_raw(), Signal::TERM.as_raw()] {
+            register_conditional_shutdown(signal, 128 + signal, Arc::clone(&ENDS_AT_ONCE)).map_err(cannot_handle)?;
+        }
+    }
+    Ok(())
+}
+
+/// Undoes [`handle_as_first_process`], for a command that has something to finish.
+pub(crate) fn leave_to_command() {
+    ENDS_AT_ONCE.store(false, Ordering::SeqCst);
+}
+
+fn cannot_handle(error: impl std::fmt::Display) -> CliError {
+    CliError::Refused(format!("cannot handle signals: {error}"))
+}
 
 /// Whether this process should end. Then it does not wait for a reader of its output.
 pub(crate) fn has_arrived() -> bool {
@@ -26,7 +49,8 @@ pub(crate) fn has_arrived() -> bool {
 
 /// Ends this process by SIGINT if the user has pressed Ctrl-C. Only then does a shell also leave the loop that has started it.
 pub(crate) fn end_by_typed_interrupt() {
-    if IS_INTERRUPT_TYPED.load(Ordering::Acquire) {
+    // The first process of a container would survive the signal, and abort.
+    if IS_INTERRUPT_TYPED.load(Ordering::Acquire) && !getpid().is_init() {
         let _ = emulate_default_handler(Signal::INT.as_raw());
     }
 }
@@ -74,8 +98,8 @@ impl StopSignals {
         let ignored = process_tree::ignored_signals();
         let others = others.iter().filter(|signal| !ignored.contains(&signal.as_raw()));
         let numbers = [Signal::INT, Signal::TERM].iter().chain(others).map(|signal| signal.as_raw());
-        let cannot_handle = |error| CliError::Refused(format!("cannot handle signals: {error}"));
         let mut signals = SignalsInfo::<WithOrigin>::new(numbers).map_err(cannot_handle)?;
+        leave_to_command();
         let (stops, receiver) = mpsc::channel(QUEUE);
         let receive = move || {
             for origin in signals.forever() {

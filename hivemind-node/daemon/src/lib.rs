@@ -2,9 +2,11 @@
 //!
 //! The daemon `hivemind-node`: runs one node from its settings file until it is stopped.
 
+mod address_watch;
 mod args;
 mod data_folder_check;
 mod error;
+pub mod joining;
 mod legacy;
 mod log;
 mod log_rate_limit;
@@ -101,19 +103,33 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
 pub async fn run(config: &Path) -> Result<(), DaemonError> {
     let settings = EffectiveSettings::load(config)?.settings;
     let log = LogHandle::start(settings.log).map_err(|source| DaemonError::System { resource: "threads", source })?;
-    let result = run_node(config, &log).await;
+    let result = run_until_stopped(config, &log).await;
     log.flush().await;
     result
 }
 
-async fn run_node(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
+/// Why a node has ended without an error.
+enum NodeEnd {
+    /// The daemon ends too.
+    Stopped,
+    /// The daemon prepares and starts the node again.
+    StartsAgain,
+}
+
+async fn run_until_stopped(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     hivemind_server::raise_file_limit();
     let notifier = ServiceNotifier::from_environment();
     let mut signals = Signals::new().map_err(|source| DaemonError::System { resource: "signal handlers", source })?;
+    while let NodeEnd::StartsAgain = run_node(config, log, &notifier, &mut signals).await? {}
+    Ok(())
+}
+
+async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, signals: &mut Signals) -> Result<NodeEnd, DaemonError> {
     let prepared = tokio::select! {
-        prepared = preparation::prepare(config, &notifier) => prepared?,
-        () = wait_for_stop(&mut signals, &notifier) => return Ok(()),
+        prepared = preparation::prepare(config, notifier) => prepared?,
+        () = wait_for_stop(signals, notifier) => return Ok(NodeEnd::Stopped),
     };
+    log.set_level(prepared.settings.log.level);
     let settings = prepared.settings.clone();
     let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System { resource: "threads", source })?;
     let node = node_builder(&settings).protocol_runtime(protocol.handle()).start().await?;
@@ -133,13 +149,22 @@ async fn run_node(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     let (requests, mut requested) = mpsc::channel(1);
     let http = listener.with_daemon(requests).serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
+    let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, config, node.handle());
     let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
+    let mut has_moved = false;
     let stop_reason = tokio::select! {
-        () = daemon.handle_signals(&mut signals, &mut requested, node.handle()) => None,
+        () = daemon.handle_signals(signals, &mut requested, node.handle()) => None,
         reason = node.handle().stopped() => Some(reason),
+        // No restart is announced, because the cluster would keep the old address in its answers meanwhile.
+        () = address_change => {
+            has_moved = true;
+            Some(StopReason::Requested)
+        }
     };
     drop(requested);
-    daemon.notifier.send("STOPPING=1");
+    if !has_moved {
+        daemon.notifier.send("STOPPING=1");
+    }
     if stop_reason.is_none() {
         daemon.announce_restart(node.handle()).await;
         node.transfer_leadership().await;
@@ -153,9 +178,10 @@ async fn run_node(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
         tracing::warn!("a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk");
     }
     match stop_reason {
+        _ if has_moved => Ok(NodeEnd::StartsAgain),
         None | Some(StopReason::Requested) => {
             tracing::info!("stopped");
-            Ok(())
+            Ok(NodeEnd::Stopped)
         }
         Some(reason) => Err(reason.into()),
     }
@@ -212,13 +238,13 @@ fn bind_http(
 }
 
 /// Handles signals and the service manager while the node runs.
-struct Daemon {
+struct Daemon<'a> {
     running: RunningSettings,
     log: LogHandle,
-    notifier: ServiceNotifier,
+    notifier: &'a ServiceNotifier,
 }
 
-impl Daemon {
+impl Daemon<'_> {
     /// Handles signals, notifications and log reports. Returns when a signal requests a stop.
     async fn handle_signals(&mut self, signals: &mut Signals, requests: &mut mpsc::Receiver<SettingsRequest>, handle: &NodeHandle) {
         let member = async {

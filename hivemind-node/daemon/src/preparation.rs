@@ -11,9 +11,10 @@ use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate};
 use tokio::time::{Instant, sleep};
 
 use crate::error::DaemonError;
-use crate::roles::HOST_ROLE;
+use crate::joining::{Contacts, lacks_voter_role};
+use crate::roles::{HOST_ROLE, VOTER_ROLE};
 use crate::sd_notify::ServiceNotifier;
-use crate::settings_file::{Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template};
+use crate::settings_file::{Assignment, EffectiveSettings, NodeSettings, SERVICE_SOCKET, SettingsSources, settings_template};
 
 /// The time between two looks at the machine and its files.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -76,17 +77,28 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
     if let Some(refused) = refused.as_ref().filter(|refused| is_unchanged(refused) && refused.at.elapsed() < REFUSAL_DELAY) {
         return Ok(Attempt::Waiting(refused.reason.clone()));
     }
-    // As with `hivemind join`.
-    let needs_role = !sources.has_config() && loaded.settings.roles.is_empty() && !loaded.settings.voter;
-    let options = Vec::from_iter(needs_role.then(|| Assignment::role(HOST_ROLE)));
-    options.iter().for_each(|option| sources.set(option.clone()));
-    sources.peers = token.addresses().to_vec();
-    let new = match EffectiveSettings::of(&sources)?.complete() {
-        Ok(new) => new,
-        Err(missing) => return Ok(Attempt::Waiting(missing.to_string())),
+    let contacts = Contacts::resolve(token.clone(), &loaded.settings.seeds).await;
+    sources.peers.clone_from(&contacts.peers);
+    // New options would replace the options of an earlier join.
+    let mut options = if loaded.is_kept() { Vec::new() } else { default_options(&sources, &loaded.settings) };
+    let voter_role = Assignment::role(VOTER_ROLE);
+    let (new, enrolled) = loop {
+        let mut with_options = sources.clone();
+        for option in &options {
+            with_options.set(option.clone());
+        }
+        let new = match EffectiveSettings::of(&with_options)?.complete() {
+            Ok(new) => new,
+            Err(missing) => return Ok(Attempt::Waiting(with_unresolved(missing.to_string(), &contacts))),
+        };
+        let settings = &new.settings;
+        match enroll(&settings.data_dir, &contacts.token, &settings.name, &settings.role_specs(), settings.voter).await {
+            Err(error) if lacks_voter_role(&error) && options.contains(&voter_role) => options.retain(|option| *option != voter_role),
+            enrolled => break (new, enrolled),
+        }
     };
     let settings = &new.settings;
-    match enroll(&settings.data_dir, &token, &settings.name, &settings.role_specs(), settings.voter).await {
+    match enrolled {
         Ok(_) => {}
         Err(EnrollError::Storage(error)) => return Err(hivemind_runtime::NodeStartError::from(error).into()),
         Err(error @ (EnrollError::Refused(_) | EnrollError::OtherCa { .. })) => {
@@ -94,12 +106,12 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
             *refused = Some(Refused { token: token.line(), settings: loaded.settings.clone(), reason: reason.clone(), at: Instant::now() });
             return Ok(Attempt::Waiting(reason));
         }
-        Err(error) => return Ok(Attempt::Waiting(format!("{}: {}", token_file.display(), Printable(&error)))),
+        Err(error) => return Ok(Attempt::Waiting(with_unresolved(format!("{}: {}", token_file.display(), Printable(&error)), &contacts))),
     }
     if let Err(reason) = new.keep_with_options(&options) {
         return Ok(Attempt::Waiting(reason));
     }
-    if !sources.has_config() {
+    if !sources.has_config() && !sources.keeps_options_in_data_dir() {
         // With it, the daemon also starts after the token file is deleted. The folder may be read-only.
         let _ = hivemind_atomic_file::replace_with_mode(config, settings_template::<&str>(&[]).as_bytes(), 0o644);
     }
@@ -109,4 +121,26 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
     }
     tracing::info!(name = %settings.name, token_file = %token_file.display(), "the cluster has admitted this host");
     Ok(Attempt::Ready(Box::new(EffectiveSettings::load(config)?.complete()?)))
+}
+
+/// What `hivemind join` would add to the settings.
+fn default_options(sources: &SettingsSources, settings: &NodeSettings) -> Vec<Assignment> {
+    let mut options = Vec::new();
+    if settings.roles.is_empty() && settings.voter {
+        options.push(Assignment::role(VOTER_ROLE));
+    } else if settings.roles.is_empty() && !sources.has_edited_config() {
+        options.push(Assignment::role(HOST_ROLE));
+    }
+    // systemd names the folder that it has created for the service.
+    let is_service =
+        std::env::var_os("RUNTIME_DIRECTORY").is_some_and(|folder| Path::new(SERVICE_SOCKET).parent() == Some(folder.as_ref()));
+    if is_service && sources.origin_of("http.socket").is_none() {
+        options.push(Assignment::new("http.socket", SERVICE_SOCKET));
+    }
+    options
+}
+
+/// Adds the seeds without an address to the reason for waiting, because they may be its cause.
+fn with_unresolved(reason: String, contacts: &Contacts) -> String {
+    if contacts.unresolved.is_empty() { reason } else { format!("{}; {reason}", contacts.unresolved.join("; ")) }
 }

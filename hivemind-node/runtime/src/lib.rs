@@ -36,5 +36,5 @@ pub use node::{
 };
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
-pub use seeds::{DEFAULT_PORT, Seed, SeedError};
+pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;

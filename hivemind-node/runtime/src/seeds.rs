@@ -84,7 +84,7 @@ pub(crate) async fn resolve_all(seeds: &[Seed]) -> Vec<SocketAddr> {
 }
 
 /// Resolves all seeds concurrently. Returns each result with the index of its seed.
-pub(crate) fn resolve_concurrently(seeds: &[Seed]) -> JoinSet<(usize, io::Result<Vec<SocketAddr>>)> {
+pub fn resolve_concurrently(seeds: &[Seed]) -> JoinSet<(usize, io::Result<Vec<SocketAddr>>)> {
     seeds.iter().cloned().enumerate().map(|(number, seed)| async move { (number, seed.resolve().await) }).collect()
 }
 

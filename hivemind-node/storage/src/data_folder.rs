@@ -21,6 +21,10 @@ pub const LOCK_FILE: &str = "lock";
 pub(super) const SETUP_MARKER: &str = "unfinished";
 /// Files and folders that show that the folder belongs to a node.
 const NODE_DATA: [&str; 6] = ["identity", "raft", "snapshots", "groups", "own", "cache"];
+/// What file systems and storage servers put into an empty volume.
+const VOLUME_ENTRIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", ".zfs"];
+/// The beginning of the names of folders with former content. A mount point cannot be renamed, so its content moves to such a folder.
+const ASIDE_PREFIX: &str = ".aside";
 
 /// A data folder, locked as long as this value lives.
 #[derive(Debug)]
@@ -44,7 +48,7 @@ impl DataFolder {
             refuse_foreign_files(path, &existing)?;
         }
         let lock = lock_folder(path)?;
-        fs::set_permissions(path, Permissions::from_mode(0o700)).map_err(|error| OpenError::io(path, error))?;
+        make_private(path).map_err(|error| OpenError::io(path, error))?;
         check_format(path)?;
         Ok(DataFolder { path: path.to_path_buf(), _lock: lock })
     }
@@ -78,6 +82,14 @@ fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
     }
 }
 
+/// Closes a folder to other users. A volume that belongs to root keeps its mode, and the modes of the files protect their content.
+fn make_private(path: &Path) -> io::Result<()> {
+    match fs::set_permissions(path, Permissions::from_mode(0o700)) {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied && fs::metadata(path)?.uid() == 0 => Ok(()),
+        result => result,
+    }
+}
+
 /// Creates a folder, and its missing parents, with mode 0700.
 pub(super) fn create_private(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
@@ -104,13 +116,23 @@ pub(super) fn has_room(path: &Path, bytes: u64) -> io::Result<bool> {
 }
 
 pub(super) fn file_names(path: &Path) -> Result<Vec<String>, OpenError> {
-    let failed = |error| OpenError::io(path, error);
-    let mut file_names = Vec::new();
-    for entry in fs::read_dir(path).map_err(failed)? {
-        file_names.push(entry.map_err(failed)?.file_name().to_string_lossy().into_owned());
+    content_names(path).map_err(|error| OpenError::io(path, error))
+}
+
+/// The sorted names in a folder, without the entries of an empty volume, and without content that was moved aside.
+///
+/// # Errors
+/// The folder cannot be read.
+pub fn content_names(path: &Path) -> io::Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(path)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if !VOLUME_ENTRIES.contains(&name.as_str()) && !name.starts_with(ASIDE_PREFIX) {
+            names.push(name);
+        }
     }
-    file_names.sort_unstable();
-    Ok(file_names)
+    names.sort_unstable();
+    Ok(names)
 }
 
 /// Refuses a folder without a format file, unless it is empty or a crash interrupted its creation.

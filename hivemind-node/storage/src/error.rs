@@ -119,8 +119,10 @@ impl OpenError {
 
     /// Damage to `file`, which only a new data folder repairs.
     pub(crate) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
+        // The folder itself may be a mount point, which cannot be renamed.
         let repair = format!(
-            "mv '{0}' '{0}.damaged' (sets the data folder aside; then join with a new token. Do this only while a majority of voters is \
+            "find '{0}/' -mindepth 1 -maxdepth 1 ! -name '.*' ! -name lost+found -exec mv -t \"$(mktemp -d '{0}/.aside-XXXX')\" {{}} + \
+             (sets the content of the data folder aside; then join with a new token. Do this only while a majority of voters is \
              healthy. Evict the old member first if the node is to keep its name)",
             folder.display()
         );

@@ -38,7 +38,7 @@ use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::storage::{Files, Identity, Lane, RecoveredState, Write, cached_cluster_state};
 use hivemind_core::wire::member_info::MemberInfo;
 
-pub use data_folder::{LOCK_FILE, lock_folder};
+pub use data_folder::{LOCK_FILE, content_names, lock_folder};
 pub use error::{OpenError, WriteError};
 pub use file_lock::wait_until_unlocked;
 pub use group_logs::{GroupLogs, Written};

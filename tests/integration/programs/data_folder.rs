@@ -1,7 +1,10 @@
 //! A data folder belongs to one member, and only one daemon can use it.
 
+use std::process::Command;
+
 use hivemind_node::daemon::ExitStatus;
 use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 #[test]
 fn a_folder_with_the_data_of_a_member_cannot_be_used_for_another() {
@@ -69,4 +72,32 @@ fn the_exit_status_tells_what_a_restart_cannot_cure() {
     assert_eq!(status("damaged data"), ExitStatus::UnusableData as i32);
     std::fs::remove_dir_all(host.path("data")).unwrap();
     assert_eq!(status("no data"), ExitStatus::NotAMember as i32);
+}
+
+#[test]
+fn a_new_volume_counts_as_empty_and_so_does_one_whose_content_was_moved_aside() {
+    let [voter, web, restored] = [(); 3].map(|()| Host::new());
+    for host in [&voter, &web, &restored] {
+        std::fs::create_dir_all(host.path("data/lost+found")).unwrap();
+    }
+    let secrets = voter.init().success();
+    let daemon = voter.start_daemon();
+    let token = voter.create_token(&["--uses", "2"]);
+    let [backup, key] = ["backup", "key"].map(|name| voter.path(name).display().to_string());
+    voter.hivemind(&["backup", &backup]).success();
+    web.join(&[&token], "web1").success();
+
+    std::fs::write(web.path("data/format"), "nonsense").unwrap();
+    let message = web.run_daemon().stderr;
+    let advice = message.split_once("To repair: ").unwrap().1.split_once(" (sets").unwrap().0;
+    assert!(Command::new("sh").args(["-c", advice]).timed_output().unwrap().status.success(), "{advice}");
+    std::fs::remove_file(web.path("node.toml")).unwrap();
+    web.join(&[&token], "web2").success();
+
+    daemon.stop();
+    std::fs::write(&key, secrets.lines().last().unwrap()).unwrap();
+    restored.set_up(&["restore", &backup, "--all-hosts-lost", "--key-file", &key, "--yes", "--http-listen", "127.0.0.1:0"]).success();
+    for host in [&voter, &web, &restored] {
+        assert!(host.path("data/lost+found").is_dir());
+    }
 }

@@ -52,13 +52,14 @@ fn options_that_contradict_the_settings_file_are_refused_before_the_token_is_use
         (&["--voter"], "voter"),
         (&["--listen", "127.0.0.1:1"], "listen"),
         (&["--data-dir", "/nowhere"], "data_dir"),
-        (&["--roles", "host,observer"], "roles"),
         (&["--set", "host.zones=example."], "roles"),
     ] {
         let output = web.hivemind(&[&["join", &token], options].concat());
         assert!(output.status == 2 && output.stderr.contains(setting), "{options:?}: {output:?}");
     }
-    web.hivemind(&["join", &token, "--name", "web1", "--roles", "host", "--set", "host.zones=hive."]).success();
+    web.hivemind(&["join", &token, "--name", "web1", "--roles", "observer", "--set", "host.zones=hive."]).success();
+    let _web_daemon = web.start_daemon();
+    assert_eq!(member(&voter, "web1").roles.len(), 2, "the roles of the file and of the option add up");
     assert_eq!(web.read_settings(), text);
 }
 

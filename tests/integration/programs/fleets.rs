@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use hivemind_test_support::host::Host;
+use hivemind_node::http::model::Members;
+use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 
@@ -105,4 +107,50 @@ fn a_reload_says_what_has_changed_and_what_needs_a_restart() {
     fs::write(host.path("conf.d/new.toml"), "labels = 1").unwrap();
     let refused = host.hivemind(&["reload"]);
     assert!(refused.status == 1 && refused.stderr.contains("conf.d/new.toml:1"), "{refused:?}");
+}
+
+/// Joins with `hivemind join` or with a token file, and starts the daemon.
+fn join(host: &Host, token: &str, uses_tool: bool) -> Process {
+    if uses_tool {
+        host.hivemind(&["join", token]).success();
+    } else {
+        fs::write(host.path("join-token"), token).unwrap();
+    }
+    let daemon = host.spawn_daemon(&[]);
+    host.poll(&["status"], |status: &Value| status["phase"] == "member");
+    daemon
+}
+
+#[test]
+fn a_token_admits_hosts_through_their_seeds_after_the_voter_has_moved() {
+    let (voter, daemon) = Host::first_voter();
+    let token = voter.create_token(&["--uses", "2"]);
+    let old = setting(&voter, "listen").0;
+    daemon.stop();
+    let port = free_port();
+    voter.edit_settings(&old, &format!("'127.0.0.1:{port}'"));
+    let _daemon = voter.start_daemon();
+    for (name, uses_tool) in [("web1", true), ("web2", false)] {
+        let host = machine(name, &format!("seeds = ['localhost:{port}']\n{SHARED}"));
+        let _daemon = join(&host, &token, uses_tool);
+        voter.poll(&["members"], |members| is_member(members, name));
+    }
+}
+
+#[test]
+fn a_voter_without_named_roles_is_an_observer_if_its_token_allows_that() {
+    let (first, _daemon) = Host::first_voter();
+    let default = first.create_token(&["--voter", "--uses", "2"]);
+    let narrow = first.create_token(&["--voter", "--roles", "host", "--uses", "2"]);
+    let refused = Host::new().join(&[&narrow, "--voter", "--roles", "observer"], "eu9");
+    assert!(refused.status == 1 && refused.stderr.contains("observer"), "a named role is never dropped: {refused:?}");
+    let mut running = Vec::new();
+    for (name, token, uses_tool) in [("eu2", &default, true), ("eu3", &default, false), ("eu4", &narrow, true), ("eu5", &narrow, false)] {
+        let host = machine(name, &format!("voter = true\n{SHARED}"));
+        running.push((join(&host, token, uses_tool), host));
+        let list: Members = first.poll(&["members"], |list: &Members| list.members.iter().any(|member| member.name == name));
+        let member = list.members.iter().find(|member| member.name == name).unwrap();
+        let expected: &[&str] = if *token == default { &["observer"] } else { &[] };
+        assert!(member.voter_eligible && member.roles == expected, "{member:?}");
+    }
 }

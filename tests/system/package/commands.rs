@@ -11,7 +11,7 @@ fn manual_steps() -> &'static str {
 #[test]
 fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
     let machine = Sandbox::with_systemd();
-    machine.sh("dpkg -i /opt/hivemind.deb; hivemind init --name web1 --listen 127.0.0.1:6550; systemctl start hivemind");
+    machine.sh("hostname web1; dpkg -i /opt/hivemind.deb; hivemind init --listen 127.0.0.1:6550; systemctl start hivemind");
     let key = machine.sh("HOME=/root hivemind signing-key");
     let run = |arguments: &str| {
         let output = machine.run(&format!("HOME=/root timeout 120 hivemind run --on web1 {arguments}"));
@@ -30,6 +30,11 @@ fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
     machine.sh("echo 'passwd: files systemd' > /etc/nsswitch.conf");
     assert_prints("--user unknown -- true", 1, "no user unknown");
     assert_prints("-- sh -c 'systemctl restart hivemind && echo survived'", 0, "web1 | survived");
+
+    machine.sh("hostname web2");
+    assert_eq!(run("-- true").0, 1, "the service takes its name from the machine, and not from the daemon");
+    machine.sh("sed -i '1i name = \"web1\"' /etc/hivemind-commands.toml");
+    assert_prints("-- echo named", 0, "web1 | named");
 
     // The user of the daemon must not be able to choose the keys.
     machine.sh("chown hivemind /etc/hivemind-commands.toml");

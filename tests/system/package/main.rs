@@ -4,6 +4,7 @@
 
 mod backup_timer;
 mod commands;
+mod fleets;
 mod image;
 mod installation;
 mod lookups;
@@ -14,3 +15,4 @@ mod release;
 mod sandbox;
 mod systemd_service;
 mod unit_file;
+mod warnings;

@@ -4,6 +4,7 @@ use hivemind_node::http::model::{Voters, VotingStatus};
 use hivemind_test_support::wait::until;
 
 use crate::sandbox::Sandbox;
+use crate::warnings;
 
 const MANUAL: &str = include_str!("../../../docs/guides/quickstart.md");
 
@@ -14,7 +15,7 @@ fn blocks(number: u32) -> Vec<&'static str> {
 }
 
 /// The commands of a section that has one on each line.
-fn commands<const N: usize>(number: u32) -> [&'static str; N] {
+pub(crate) fn commands<const N: usize>(number: u32) -> [&'static str; N] {
     let commands = Vec::from_iter(blocks(number).into_iter().flat_map(str::lines));
     assert!(commands.iter().all(|command| !command.contains([';', '&', '|'])), "{commands:?}");
     commands.try_into().unwrap()
@@ -54,4 +55,5 @@ fn three_commands_on_the_first_machine_and_two_on_the_others_give_three_voters_t
     for (query, expected) in queries.lines().zip(["192.0.2.2\n", "192.0.2.2\n", " 80 eu2.node.hive.\n"]) {
         eu3.wait_for_output(&format!("{query} +short"), expected);
     }
+    warnings::wait_for_none(&machines);
 }

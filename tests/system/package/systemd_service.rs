@@ -77,18 +77,3 @@ fn systemd_starts_reloads_restarts_and_revives_the_service() {
     assert_eq!(machine.sh("ls -d /etc/hivemind /var/lib/hivemind /run/hivemind 2>/dev/null || true"), "");
     assert_ne!(machine.run("systemctl is-active hivemind").stdout, "active\n");
 }
-
-#[test]
-fn the_service_joins_with_a_token_file_and_finds_its_address_by_the_interface() {
-    let [voter, host] = Sandbox::network();
-    run(&voter, "dpkg -i /opt/hivemind.deb; hivemind init");
-    voter.wait_for_output("hivemind token create > /run/token", "");
-    host.sh("dpkg -i /opt/hivemind.deb; systemctl enable --now hivemind");
-    assert_eq!(host.run("systemctl is-active hivemind").stdout, "inactive\n", "there is nothing to start with");
-
-    host.sh("mkdir /etc/hivemind/conf.d; echo 'addresses = [\"eth0\"]' > /etc/hivemind/conf.d/network.toml");
-    host.sh(&format!("echo {} | install -g hivemind -m 640 /dev/stdin /etc/hivemind/join-token", voter.sh("cat /run/token").trim()));
-    run(&host, "systemctl start hivemind");
-    host.wait_for_output("hivemind members", "eu1");
-    voter.wait_for_output("hivemind members --json", "192.0.2.2:6550");
-}

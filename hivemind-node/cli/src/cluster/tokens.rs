@@ -13,7 +13,7 @@ use hivemind_core::wire::command::MAX_TOKEN_TTL;
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
-use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_PORT, DNS_ROLE, HOST_ROLE};
+use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_PORT, DNS_ROLE, HOST_ROLE, VOTER_ROLE};
 use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
@@ -51,7 +51,7 @@ pub enum TokenSubcommand {
 /// Arguments of `hivemind token create`.
 #[derive(Clone, Debug, Args)]
 pub struct TokenArgs {
-    /// Roles that nodes may have, separated by commas. Default: host and observer, or none with --voter
+    /// Roles that nodes may have, separated by commas. Default: host and observer, or observer with --voter
     #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = SectionKind::new)]
     pub roles: Vec<SectionKind>,
     /// Regions in which nodes may take part, separated by commas. Default: only `global`
@@ -95,8 +95,8 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
     let is_builtin = |role: &String| RoleDescriptor::find(ROLES, role).is_some() || region_of(role).is_some();
     let join_command =
         roles.iter().all(is_builtin).then(|| join_command(&roles.iter().cloned().chain(regions()).collect::<Vec<_>>(), args.voter));
-    if roles.is_empty() && !args.voter {
-        roles = DEFAULT_TOKEN_ROLES.map(str::to_owned).to_vec();
+    if roles.is_empty() {
+        roles = if args.voter { vec![VOTER_ROLE.to_owned()] } else { DEFAULT_TOKEN_ROLES.map(str::to_owned).to_vec() };
     }
     roles.extend(regions());
     if let Some(duplicate) = roles.iter().enumerate().find_map(|(index, role)| roles[..index].contains(role).then_some(role)) {

@@ -16,7 +16,7 @@ use crate::error::CliError;
 /// The options of `hivemind serve-commands`.
 #[derive(Clone, Debug, Args)]
 pub struct ServeCommandsArgs {
-    /// File with the name of the host and the table `commands`. No other user may be able to change it
+    /// File with the table `commands`, and `name` if that is not the host name of the machine. No other user may be able to change it
     #[arg(long, value_name = "FILE", default_value = "/etc/hivemind-commands.toml")]
     pub settings: PathBuf,
     /// Folder for the journal and the output

@@ -1,13 +1,13 @@
 //! The user and the systemd unit that the package or the archive installs.
 
 use std::fs::{DirBuilder, File, OpenOptions};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, fchown};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, fchown};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::{io, thread};
 
 use hivemind_client::daemon_user_and_group;
-use hivemind_daemon::settings_file::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SOCKET_FILE};
+use hivemind_daemon::settings_file::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET};
 use rustix::fs::OFlags;
 use rustix::process::{Gid, Uid};
 use rustix::thread::{
@@ -25,8 +25,6 @@ pub(crate) const UNIT: &str = "hivemind.service";
 const UNIT_FOLDERS: [&str; 4] = ["/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system", "/etc/systemd/system"];
 /// This folder exists if systemd is running.
 const SYSTEMD_RUNTIME_FOLDER: &str = "/run/systemd/system";
-/// The unit's runtime folder. The group `hivemind` can enter it.
-const RUNTIME_FOLDER: &str = "/run/hivemind";
 
 /// The command that starts the daemon without systemd, with the privileges of the unit.
 const START_COMMAND: &str = "setpriv --reuid hivemind --regid hivemind --init-groups --bounding-set -all,+net_bind_service \
@@ -58,8 +56,8 @@ impl InstalledService {
     }
 
     /// The Unix socket that the group `hivemind` can open, if systemd creates the folder for it.
-    pub(crate) fn socket_path(&self) -> Option<PathBuf> {
-        self.has_unit.then(|| Path::new(RUNTIME_FOLDER).join(SOCKET_FILE))
+    pub(crate) fn socket_path(&self) -> Option<&'static str> {
+        self.has_unit.then_some(SERVICE_SOCKET)
     }
 
     /// Runs `work` with the privileges of the service's user, on new threads. As root, writing into a folder of that user would follow
@@ -97,6 +95,18 @@ impl InstalledService {
         }
         let only_a_folder = (OFlags::DIRECTORY | OFlags::NOFOLLOW).bits().cast_signed();
         self.change_owner(&OpenOptions::new().read(true).custom_flags(only_a_folder).open(path)?)
+    }
+
+    /// Gives the data folder to the service's user if it is empty and belongs to root, as a new file system does.
+    pub(crate) fn take_new_volume(&self) -> Result<(), CliError> {
+        let failed = |error| CliError::Refused(format!("cannot give {DEFAULT_DATA_DIR} to the user {USER}: {error}; change its owner"));
+        // Root may have no access to a network file system. The service's user reports what it cannot use.
+        let Ok(folder) = File::open(DEFAULT_DATA_DIR) else { return Ok(()) };
+        let is_empty = hivemind_storage::content_names(Path::new(DEFAULT_DATA_DIR)).is_ok_and(|names| names.is_empty());
+        if is_empty && folder.metadata().map_err(failed)?.uid() == 0 {
+            self.change_owner(&folder).map_err(failed)?;
+        }
+        Ok(())
     }
 
     /// Gives a new file or folder to the service's user.

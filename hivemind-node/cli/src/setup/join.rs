@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_core::ids::NodeName;
-use hivemind_core::role::RoleSpec;
 use hivemind_core::storage::Identity;
-use hivemind_daemon::roles::HOST_ROLE;
-use hivemind_daemon::settings_file::NodeSettings;
-use hivemind_runtime::enroll::{JoinToken, enroll, has_certificate};
+use hivemind_daemon::joining::{Contacts, lacks_voter_role};
+use hivemind_daemon::roles::{HOST_ROLE, VOTER_ROLE};
+use hivemind_daemon::settings_file::{NodeSettings, SettingsSources};
+use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate};
 use hivemind_storage::DataFolderSetup;
 use tokio::time::{Instant, timeout};
 
@@ -48,52 +48,74 @@ pub struct JoinArgs {
 
 /// Enrolls this host with a join token. Writes its settings file, unless there is one.
 pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer) -> Result<(), CliError> {
-    let token = read_token(args)?;
-    let options = NewNodeOptions {
+    let contacts = find_contacts(&server.config, args).await?;
+    for message in &contacts.unresolved {
+        printer.note(message);
+    }
+    let mut options = NewNodeOptions {
         name: args.name.as_ref(),
         voter: args.voter,
         behind_nat: args.behind_nat,
         default_roles: if args.voter { Vec::new() } else { vec![HOST_ROLE.to_owned()] },
         default_regions: Vec::new(),
-        seeds: token.addresses(),
-        members: &[],
+        may_observe: true,
+        seeds: contacts.token.addresses(),
+        members: &contacts.peers,
     };
-    let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
-    let NodeSettings { name, data_dir, voter, .. } = new_node.settings();
-    let specs = new_node.settings().role_specs();
-    let enroll = async || {
-        if DataFolderSetup::discard_unfinished(data_dir).map_err(CliError::refused)? {
-            printer.note(&format!("deleted the data of an interrupted `hivemind init` from {}", data_dir.display()));
-        }
-        check_data_folder(data_dir, name)?;
-        enroll_host(data_dir, &token, name, (&specs, *voter), printer).await
-    };
-    new_node.run_as_daemon_user(enroll).await.map_err(|error| match (error, &args.token_file) {
+    let mut new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
+    let mut answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
+    if new_node.observes_by_default && answer.as_ref().is_err_and(lacks_voter_role) {
+        printer.note(&format!("the token does not allow the role {VOTER_ROLE}, so this voter joins without it"));
+        options.may_observe = false;
+        new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
+        answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
+    }
+    answer.map_err(|error| match (CliError::from(error), &args.token_file) {
         (CliError::Refused(reason), Some(file)) if reason.contains("token") => CliError::Refused(format!("{}: {reason}", file.display())),
         (error, _) => error,
     })?;
-    printer.note(&format!("the cluster admitted {name}; it becomes a member when the daemon starts"));
+    printer.note(&format!("the cluster admitted {}; it becomes a member when the daemon starts", new_node.settings().name));
     new_node.write_settings().await?;
     new_node.start(args.node.foreground, printer).await
 }
 
+/// The token, and the seeds of the settings and of `--set`.
+async fn find_contacts(config: &Path, args: &JoinArgs) -> Result<Contacts, CliError> {
+    let token = read_token(args)?;
+    let mut sources = SettingsSources::read_optional(config)?;
+    for option in &args.node.settings {
+        sources.set(option.clone());
+    }
+    Ok(Contacts::resolve(token, &sources.seeds()).await)
+}
+
+/// Prepares the data folder, and returns the result of the enrollment.
+async fn ask_for_admission(new_node: &NewNode, token: &JoinToken, printer: &Printer) -> Result<Result<(), EnrollError>, CliError> {
+    let NodeSettings { name, data_dir, .. } = new_node.settings();
+    let ask = async || {
+        if DataFolderSetup::discard_unfinished(data_dir).map_err(CliError::refused)? {
+            printer.note(&format!("deleted the data of an interrupted `hivemind init` from {}", data_dir.display()));
+        }
+        check_data_folder(data_dir, name)?;
+        Ok(enroll_host(new_node.settings(), token, printer).await)
+    };
+    new_node.run_as_daemon_user(ask).await
+}
+
 /// Enrolls the host, and prints messages while no voter answers.
-async fn enroll_host(
-    data_dir: &Path,
-    token: &JoinToken,
-    name: &NodeName,
-    (roles, voter): (&[RoleSpec], bool),
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let addresses: Vec<String> = token.addresses().iter().map(ToString::to_string).collect();
+async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Printer) -> Result<(), EnrollError> {
+    let NodeSettings { name, data_dir, voter, seeds, .. } = settings;
+    let roles = settings.role_specs();
+    let other_seeds = seeds.iter().filter(|seed| seed.address().is_none_or(|address| !token.addresses().contains(&address)));
+    let addresses: Vec<String> = token.addresses().iter().map(ToString::to_string).chain(other_seeds.map(ToString::to_string)).collect();
     let addresses = addresses.join(", ");
     printer.note(&format!("asking {addresses} to admit {name}"));
     let _progress = printer.progress(format!("waiting for a voter to admit {name}"));
-    let mut enrolled = pin!(enroll(data_dir, token, name, roles, voter));
+    let mut enrolled = pin!(enroll(data_dir, token, name, &roles, *voter));
     let start = Instant::now();
     loop {
         match timeout(MESSAGE_INTERVAL, &mut enrolled).await {
-            Ok(result) => return Ok(result.map(drop)?),
+            Ok(result) => return result.map(drop),
             Err(_) => printer.note(&format!("no answer from {addresses} after {} s; still trying", start.elapsed().as_secs())),
         }
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{Phase, Status, VotingStatus};
 use hivemind_core::role::{CheckStatus, SettingValue};
-use hivemind_daemon::roles::is_own_address;
+use hivemind_daemon::roles::{VOTER_ROLE, is_own_address};
 use hivemind_daemon::settings_file::{AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template};
 use tokio::time::{sleep, timeout};
 
@@ -17,6 +17,7 @@ use super::installed_service::InstalledService;
 use super::node_options::{Draft, NewNodeArgs, NewNodeOptions, absolute};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
+use crate::stop_signals;
 use crate::terminal::printer::Printer;
 
 /// How long to wait for a started service, so that the next command finds it.
@@ -26,12 +27,14 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct NewNode {
     effective: EffectiveSettings,
     config: PathBuf,
-    /// The text of the settings file to write. `None` if the file exists.
+    /// The text of the settings file to write. `None` if the file exists, or would be lost with its container.
     text: Option<String>,
     /// The options for the data folder.
     kept: Vec<Assignment>,
     /// The installed service, if it will run the node.
     service: Option<InstalledService>,
+    /// Whether the node has the role `observer` only because it is a voter.
+    pub(super) observes_by_default: bool,
 }
 
 impl NewNode {
@@ -41,36 +44,52 @@ impl NewNode {
         let config = absolute(config)?;
         let mut draft = Draft { sources: SettingsSources::read_optional(&config)?, added: Vec::new() };
         let is_new = !draft.sources.has_config();
-        draft.sources.peers = [options.seeds, options.members].concat();
+        draft.sources.peers = options.members.to_vec();
+        let has_named_roles = !args.roles.is_empty() || !draft.sources.roles().is_empty();
         draft.add_roles(args, options)?;
         let repeated = draft.add_given(args, options)?;
         if is_new {
             draft.add(Assignment::list("seeds", options.seeds));
             draft.add(Assignment::list("regions", &options.default_regions));
         }
-        let settings = EffectiveSettings::of(&draft.sources)?.complete()?.settings;
+        let given = EffectiveSettings::of(&draft.sources)?.complete()?;
+        let settings = &given.settings;
         hivemind_storage::refuse_newer_data(&settings.data_dir).map_err(CliError::refused)?;
-        repeated.iter().try_for_each(|option| draft.check_agreement(&settings, option))?;
+        repeated.iter().try_for_each(|option| draft.check_agreement(settings, option))?;
         let service = if args.foreground { None } else { InstalledService::detect(&config, &settings.data_dir) };
         let has_default_roles = args.roles.is_empty() && draft.added.iter().any(|added| added.value.is_none());
+        // A host that joins again may have roles in its data folder.
+        let has_kept_roles = settings.roles.keys().any(|role| role != VOTER_ROLE && !draft.sources.roles().contains(role));
+        let observes_by_default = options.may_observe && settings.voter && !has_named_roles && !has_kept_roles;
+        if observes_by_default {
+            draft.add(Assignment::role(VOTER_ROLE));
+        }
+        // A host that joins again without options keeps its former ones.
+        let is_first_setup = is_new || !draft.added.is_empty() || !given.is_kept();
+        if let Some(socket) = service.as_ref().and_then(InstalledService::socket_path).filter(|_| is_first_setup) {
+            draft.add(Assignment::new("http.socket", socket));
+        }
         if is_new {
-            draft.complete_new_file(&settings, service.as_ref(), has_default_roles);
+            draft.complete_new_file(settings, has_default_roles);
         }
         let effective = EffectiveSettings::of(&draft.sources)?.complete()?;
         describe_addresses(&effective.settings, args, printer);
         draft.added.retain(|added| !added.is_default());
         if !is_new {
             printer.note(&format!("using the settings in {}", config.display()));
-            return Ok(NewNode { effective, config, text: None, kept: draft.added, service });
+            return Ok(NewNode { effective, config, text: None, kept: draft.added, service, observes_by_default });
         }
         for folder in role_folders(&effective.settings) {
             create_folder(&folder, 0o755, service.as_ref())?;
         }
         // A role that the user has not chosen must not prevent a restore.
         check_roles(&effective.settings, !has_default_roles, printer)?;
+        if draft.sources.keeps_options_in_data_dir() {
+            return Ok(NewNode { effective, config, text: None, kept: draft.added, service, observes_by_default });
+        }
         let value = |added: Assignment| (added.path, added.value.map(|value| value.to_string()).unwrap_or_default());
         let text = settings_template(&Vec::from_iter(draft.added.into_iter().map(value)));
-        Ok(NewNode { effective, config, text: Some(text), kept: Vec::new(), service })
+        Ok(NewNode { effective, config, text: Some(text), kept: Vec::new(), service, observes_by_default })
     }
 
     pub(crate) fn settings(&self) -> &NodeSettings {
@@ -87,13 +106,16 @@ impl NewNode {
         };
         let Some(service) = &self.service else { return work().await };
         create_folder(&self.settings().data_dir, 0o700, Some(service))?;
+        service.take_new_volume()?;
         service.run_as_user(work)
     }
 
     /// Checks that the daemon can start with the existing settings file. Creates missing folders that the roles read, without the rights of
     /// root: the service's user may have written the file.
     fn check_existing_file(&self) -> Result<(), CliError> {
-        if let Err(error) = File::open(&self.config) {
+        if let Err(error) = File::open(&self.config)
+            && error.kind() != ErrorKind::NotFound
+        {
             let message = format!("the daemon's user cannot read {}: {error}; change its permissions", self.config.display());
             return Err(CliError::Refused(message));
         }
@@ -130,6 +152,7 @@ impl NewNode {
     /// Runs the daemon in the foreground, starts the installed service, or prints the command that starts the daemon.
     pub(crate) async fn start(self, foreground: bool, printer: &Printer) -> Result<(), CliError> {
         if foreground {
+            stop_signals::leave_to_command();
             return Ok(hivemind_daemon::run(&self.config).await?);
         }
         match &self.service {

@@ -1,6 +1,5 @@
 //! The options of `init`, `join` and `restore` for the new node, and how they add to its settings files.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -17,7 +16,6 @@ use hivemind_daemon::settings_file::{
 };
 use hivemind_net::accepts_remote_clients;
 
-use super::installed_service::InstalledService;
 use crate::error::CliError;
 use crate::value_parsers::parse_peer_address;
 
@@ -37,7 +35,7 @@ pub struct NewNodeArgs {
     /// TCP address of the HTTP API. If it is not a loopback address, the API uses HTTPS and needs a credential. Default: 127.0.0.1:6553
     #[arg(long, value_name = "ADDR", value_parser = parse_http_address)]
     pub http_listen: Option<SocketAddr>,
-    /// Roles, separated by commas. Default: observer for init, host for join, none for join --voter, those in the backup for restore
+    /// Roles, separated by commas. They add to those in the settings files. Default: observer for init and join --voter, host for join, those in the backup for restore
     #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = role_names())]
     pub roles: Vec<String>,
     /// Regions in which the host takes part, separated by commas. Default: none
@@ -60,8 +58,10 @@ pub(crate) struct NewNodeOptions<'a> {
     /// The roles and regions for a new settings file, if neither the arguments nor other files have any.
     pub(crate) default_roles: Vec<String>,
     pub(crate) default_regions: Vec<RegionName>,
+    /// Whether a voter without named roles gets the role `observer`.
+    pub(crate) may_observe: bool,
     pub(crate) seeds: &'a [SocketAddr],
-    /// Members that are not seeds. The default address is the one on the way to the seeds, or to these.
+    /// The default address is the one on the way to these members.
     pub(crate) members: &'a [SocketAddr],
 }
 
@@ -69,7 +69,16 @@ impl<'a> NewNodeOptions<'a> {
     /// The options of the only voter of a new or restored cluster.
     pub(crate) fn sole_voter(name: Option<&'a NodeName>, members: &'a [SocketAddr]) -> Self {
         let default_roles = vec![FIRST_NODE_ROLE.to_owned()];
-        NewNodeOptions { name, voter: true, behind_nat: false, default_roles, default_regions: Vec::new(), seeds: &[], members }
+        NewNodeOptions {
+            name,
+            voter: true,
+            behind_nat: false,
+            default_roles,
+            default_regions: Vec::new(),
+            may_observe: true,
+            seeds: &[],
+            members,
+        }
     }
 }
 
@@ -119,12 +128,8 @@ impl Draft {
     }
 
     pub(super) fn add_roles(&mut self, args: &NewNodeArgs, options: &NewNodeOptions<'_>) -> Result<(), CliError> {
-        let (in_files, given) = (self.sources.roles(), BTreeSet::from_iter(args.roles.iter().cloned()));
-        if let Some(role) = in_files.first().filter(|_| !given.is_empty() && given != in_files) {
-            let origin = self.sources.origin_of(&format!("roles.{role}")).unwrap_or_default();
-            return Err(CliError::Usage(format!("{origin} enables other roles than --roles; change that, or omit the option")));
-        }
-        let uses_defaults = given.is_empty() && in_files.is_empty() && !self.sources.has_config();
+        let in_files = self.sources.roles();
+        let uses_defaults = args.roles.is_empty() && in_files.is_empty() && !self.sources.has_config();
         let roles = if uses_defaults { &options.default_roles } else { &args.roles };
         roles.iter().for_each(|role| self.add(Assignment::role(role)));
         let lacks_role =
@@ -147,11 +152,8 @@ impl Draft {
     }
 
     /// Adds what a new settings file needs besides the options.
-    pub(super) fn complete_new_file(&mut self, settings: &NodeSettings, service: Option<&InstalledService>, has_default_roles: bool) {
+    pub(super) fn complete_new_file(&mut self, settings: &NodeSettings, has_default_roles: bool) {
         let path = |setting: &str, path: PathBuf| Assignment::new(setting, &*path.to_string_lossy());
-        if let Some(socket) = service.and_then(InstalledService::socket_path) {
-            self.add(path("http.socket", socket));
-        }
         // Only a restored host has this role by default. It replaces a server for others.
         if has_default_roles && settings.roles.contains_key(DNS_ROLE) {
             let ip = settings.addresses.first().unwrap_or(&settings.listen).ip();

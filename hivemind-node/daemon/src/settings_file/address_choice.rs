@@ -6,7 +6,8 @@ use std::str::FromStr;
 
 use hivemind_core::role::parse_address;
 use hivemind_runtime::DEFAULT_PORT;
-use nix::ifaddrs::{InterfaceAddress, getifaddrs};
+
+use super::interfaces::OwnAddress;
 
 /// The maximum length of the name of an interface.
 const MAX_INTERFACE: usize = 15;
@@ -16,47 +17,27 @@ const MAX_INTERFACE: usize = 15;
 pub enum AddressChoice {
     /// The address itself.
     Fixed(SocketAddr),
-    /// The first address in the network with this prefix length.
+    /// The first address in the network with this prefix length. Those on the loopback interface come last.
     Network(IpAddr, u8),
     /// The first address of this interface. IPv4 comes before IPv6.
     Interface(String),
 }
 
 impl AddressChoice {
-    /// Looks for the address among those that this machine has now.
-    pub(super) fn find(&self) -> Result<IpAddr, String> {
-        let interfaces = getifaddrs().map_err(|error| format!("cannot list the addresses of this machine: {error}"))?;
-        let with_ip = |entry: InterfaceAddress| {
-            let address = entry.address?;
-            let v4 = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip().into()));
-            Some((entry.interface_name, v4.or_else(|| Some(address.as_sockaddr_in6()?.ip().into()))?))
+    /// The best of the addresses `own` that this entry stands for.
+    pub(super) fn find_among(&self, own: &[OwnAddress]) -> Result<IpAddr, String> {
+        let matches = |own: &&OwnAddress| match self {
+            AddressChoice::Fixed(address) => address.ip() == own.ip,
+            AddressChoice::Network(network, prefix) => contains((*network, *prefix), own.ip),
+            AddressChoice::Interface(name) => own.interface == *name,
         };
-        self.find_among(interfaces.filter_map(with_ip).collect())
-    }
-
-    fn find_among(&self, mut own: Vec<(String, IpAddr)>) -> Result<IpAddr, String> {
-        own.retain(|(_, ip)| !is_link_local(*ip));
-        own.sort_by_key(|(_, ip)| ip.is_ipv6());
-        let matches = |(interface, ip): &&(String, IpAddr)| match self {
-            AddressChoice::Fixed(address) => address.ip() == *ip,
-            AddressChoice::Network(network, prefix) => contains((*network, *prefix), *ip),
-            AddressChoice::Interface(name) => interface == name,
-        };
-        own.iter().find(matches).map(|(_, ip)| *ip).ok_or_else(|| {
-            let shown: Vec<String> = own.iter().take(8).map(|(interface, ip)| format!("{ip} on {interface}")).collect();
+        own.iter().filter(matches).min_by_key(|own| own.rank()).map(|own| own.ip).ok_or_else(|| {
+            let shown: Vec<String> = own.iter().take(8).map(|own| format!("{} on {}", own.ip, own.interface)).collect();
             format!(
                 "this machine has no address in `{self}`; it has {}",
                 if shown.is_empty() { "none".to_owned() } else { shown.join(", ") }
             )
         })
-    }
-}
-
-/// Such an address is valid only on one link. A machine has one while it waits for DHCP.
-pub(super) fn is_link_local(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => ip.is_link_local(),
-        IpAddr::V6(ip) => ip.is_unicast_link_local(),
     }
 }
 
@@ -106,13 +87,12 @@ mod tests {
 
     #[test]
     fn an_address_is_chosen_by_its_network_or_interface() {
-        let own = [("eth0", "169.254.0.9"), ("eth0", "fe80::1"), ("eth1", "fd00::7"), ("eth1", "10.1.0.7"), ("bond0.20", "10.2.0.7")];
-        let find = |text: &str| {
-            let own = own.iter().map(|(name, ip)| ((*name).to_owned(), ip.parse().unwrap())).collect();
-            text.parse::<AddressChoice>().unwrap().find_among(own).map(|ip| ip.to_string())
-        };
+        let own = [("lo", "10.0.0.100"), ("eth1", "fd00::7"), ("eth1", "10.1.0.7"), ("bond0.20", "10.2.0.7")];
+        let own = own.map(|(name, ip)| OwnAddress { ip: ip.parse().unwrap(), interface: name.to_owned(), is_on_loopback: name == "lo" });
+        let find = |text: &str| text.parse::<AddressChoice>().unwrap().find_among(&own).map(|ip| ip.to_string());
         for (text, expected) in [
             ("10.0.0.0/8", "10.1.0.7"),
+            ("10.0.0.0/24", "10.0.0.100"),
             ("10.2.0.0/16", "10.2.0.7"),
             ("fd00::/8", "fd00::7"),
             ("eth1", "10.1.0.7"),
@@ -120,7 +100,7 @@ mod tests {
         ] {
             assert_eq!(find(text).as_deref(), Ok(expected), "{text}");
         }
-        for text in ["eth0", "eth9", "192.168.0.0/16"] {
+        for text in ["eth9", "192.168.0.0/16"] {
             assert!(find(text).unwrap_err().contains("10.1.0.7 on eth1"), "{text}");
         }
         for text in ["10.0.0.0/33", "10.0.0/8", "example.org", "", "eth 1", "10.0.0"] {

@@ -9,6 +9,7 @@ use hivemind_core::runs::AllowRule;
 use hivemind_runtime::runs::Commands;
 
 use super::error::SettingsFileError;
+use super::found::host_name;
 use super::toml_document::SettingsDocument;
 
 /// The maximum number of labels, and the maximum length of one.
@@ -58,11 +59,17 @@ fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
 }
 
 /// Loads the file of the root service. It has the setting `name` and the table `commands` of `node.toml`.
+///
+/// The default name is the host name. It never comes from the daemon, which could then ask for the commands of another host.
 pub fn load_command_settings(path: &Path) -> Result<(NodeName, Commands), SettingsFileError> {
     let text = read_text(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
     let mut document = SettingsDocument::new(path);
     document.add_file(path, &text);
-    let name = document.required("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()));
+    let name = if document.origin_of("name").is_some() {
+        document.get("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()))
+    } else {
+        host_name().map_err(|problem| document.reject("name", &format!("{problem}; write the name of this host"))).ok()
+    };
     let commands = CommandsTable::read(&mut document).map(|table| table.to_commands());
     document.finish(name.zip(commands))
 }

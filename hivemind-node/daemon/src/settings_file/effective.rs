@@ -7,13 +7,15 @@ use hivemind_api::model::DaemonSetting;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_runtime::Seed;
+use hivemind_runtime::enroll::first_voter_addresses;
 use hivemind_server::CertificateFiles;
 
 use super::address_choice::AddressChoice;
+use super::address_search::AddressSearch;
 use super::assignment::Assignment;
 use super::error::SettingsFileError;
 use super::found::Found;
-use super::node_settings::{NodeSettings, SOCKET_FILE, read_address_choices, read_seeds, read_settings};
+use super::node_settings::{NodeSettings, read_address_choices, read_seeds, read_settings};
 use super::schema::TOKEN_FILE;
 use super::sources::{KEPT_FILE, SettingsSources};
 use super::toml_document::SettingsDocument;
@@ -32,6 +34,7 @@ pub struct EffectiveSettings {
     /// Why the name or an address was not found. That can change, for example when the network is up.
     pub missing: Option<SettingsFileError>,
     found: Found,
+    search: Option<AddressSearch>,
 }
 
 impl EffectiveSettings {
@@ -51,10 +54,12 @@ impl EffectiveSettings {
         let (mut document, data_dir) = sources.document();
         let mut found = Found::load(&data_dir);
         let missing_name = find_name(&mut document, &mut found).err();
-        let missing = missing_name.or(find_addresses(&mut document, &mut found, &sources.peers).err());
+        let search = address_search(&document, &sources.peers, &data_dir);
+        let missing_address = search.as_ref().and_then(|search| find_addresses(&mut document, &mut found, search).err());
+        let missing = missing_name.or(missing_address);
         let default_path = |path: &str, value: PathBuf| (Path::new("default"), Assignment::new(path, &*value.to_string_lossy()));
         let beside = sources.config().with_file_name(TOKEN_FILE);
-        for (origin, default) in [default_path("token_file", beside), default_path("http.socket", data_dir.join(SOCKET_FILE))] {
+        for (origin, default) in [default_path("token_file", beside), default_path("http.socket", sources.default_socket(&data_dir))] {
             if document.origin_of(&default.path).is_none() {
                 document.set(origin, &default);
             }
@@ -67,7 +72,7 @@ impl EffectiveSettings {
         let certificate = certificate.map(|certificate| CertificateFiles { key: key.unwrap_or_else(|| certificate.clone()), certificate });
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
-        Ok(EffectiveSettings { settings, token_file, certificate, values, missing, found })
+        Ok(EffectiveSettings { settings, token_file, certificate, values, missing, found, search })
     }
 
     /// Fails if the name or an address is missing.
@@ -76,6 +81,13 @@ impl EffectiveSettings {
     /// [`EffectiveSettings::missing`].
     pub fn complete(mut self) -> Result<Self, SettingsFileError> {
         self.missing.take().map_or(Ok(self), Err)
+    }
+
+    /// A function that returns the addresses which these settings give at the time of the call. `None` if they cannot change.
+    pub(crate) fn address_finder(&self) -> Option<impl Fn() -> Vec<SocketAddr> + use<>> {
+        let search = self.search.clone()?;
+        let found = self.found.clone();
+        Some(move || search.run(&mut found.clone()).unwrap_or_default().addresses)
     }
 
     /// Stores the name and the addresses that were found in the data folder. Call it after the node has created that.
@@ -106,7 +118,7 @@ impl EffectiveSettings {
     }
 
     /// Whether [`keep_with_options`](Self::keep_with_options) was ever called.
-    pub(crate) fn is_kept(&self) -> bool {
+    pub fn is_kept(&self) -> bool {
         self.settings.data_dir.join(KEPT_FILE).exists()
     }
 }
@@ -123,8 +135,9 @@ impl NodeSettings {
 
     /// The path of the daemon's socket according to settings that may have errors. If they give no path, the default.
     pub fn socket_path(path: &Path) -> PathBuf {
-        let (document, data_dir) = SettingsSources::read_readable(path).0.document();
-        document.peek("http.socket", SettingValue::path).unwrap_or_else(|| data_dir.join(SOCKET_FILE))
+        let sources = SettingsSources::read_readable(path).0;
+        let (document, data_dir) = sources.document();
+        document.peek("http.socket", SettingValue::path).unwrap_or_else(|| sources.default_socket(&data_dir))
     }
 }
 
@@ -139,33 +152,35 @@ fn find_name(document: &mut SettingsDocument, found: &mut Found) -> Result<(), S
     name.map(drop)
 }
 
-/// Replaces networks and interfaces by addresses. A missing address gets a placeholder.
-fn find_addresses(document: &mut SettingsDocument, found: &mut Found, peers: &[SocketAddr]) -> Result<(), SettingsFileError> {
-    let listen = document.peek("listen", |value| value.address(hivemind_runtime::DEFAULT_PORT));
-    // `read_settings` reports invalid values.
-    let Some((listen, choices)) = listen.zip(document.peek("addresses", read_address_choices)) else { return Ok(()) };
-    let is_open = choices.is_empty() && listen.ip().is_unspecified() && document.peek("behind_nat", SettingValue::boolean) == Some(false);
+/// What the host must look for. `None` if the settings name all addresses, or are invalid: `read_settings` reports that.
+fn address_search(document: &SettingsDocument, peers: &[SocketAddr], data_dir: &Path) -> Option<AddressSearch> {
+    let listen = document.peek("listen", |value| value.address(hivemind_runtime::DEFAULT_PORT))?;
+    let choices = document.peek("addresses", read_address_choices)?;
+    let is_open = choices.is_empty() && listen.ip().is_unspecified();
+    if !is_open && choices.iter().all(|choice| matches!(choice, AddressChoice::Fixed(_))) {
+        return None;
+    }
     let seeds = document.peek("seeds", read_seeds).unwrap_or_default();
-    let peers = seeds.iter().filter_map(Seed::address).chain(peers.iter().copied()).filter(|peer| peer.is_ipv4() || listen.is_ipv6());
-    let mut origins = Vec::from_iter(document.origin_of("addresses").filter(|_| !is_open));
-    let mut with_port = |(ip, origin)| {
-        origins.push(origin);
-        SocketAddr::new(ip, listen.port())
-    };
-    let addresses: Result<Vec<SocketAddr>, String> = if is_open {
-        found.address_towards(peers).map(|address| vec![with_port(address)])
-    } else if choices.iter().all(|choice| matches!(choice, AddressChoice::Fixed(_))) {
-        return Ok(());
-    } else {
-        let find = |choice: &AddressChoice| match choice {
-            AddressChoice::Fixed(address) => Ok(*address),
-            choice => found.address_in(choice).map(&mut with_port),
-        };
-        choices.iter().map(find).collect()
-    };
-    origins.dedup();
-    let addresses = addresses.map_err(|problem| document.error_about("addresses", problem));
-    let (list, origin) = addresses.as_ref().map_or((vec![listen], "not found".to_owned()), |list| (list.clone(), origins.join(" and ")));
-    document.set(Path::new(&origin), &Assignment::list("addresses", list));
-    addresses.map(drop)
+    let peers = seeds.iter().filter_map(Seed::address).chain(peers.iter().copied()).chain(first_voter_addresses(data_dir)).collect();
+    Some(AddressSearch { listen, choices, peers })
+}
+
+/// Replaces networks and interfaces by addresses. A missing address gets a placeholder.
+fn find_addresses(document: &mut SettingsDocument, found: &mut Found, search: &AddressSearch) -> Result<(), SettingsFileError> {
+    match search.run(found) {
+        Ok(result) => {
+            let mut origins = Vec::from_iter(document.origin_of("addresses").filter(|_| !search.choices.is_empty()));
+            origins.extend(result.origins);
+            origins.dedup();
+            document.set(Path::new(&origins.join(" and ")), &Assignment::list("addresses", result.addresses));
+            Ok(())
+        }
+        // A host behind NAT must start even if its network is down.
+        Err(_) if search.choices.is_empty() && document.peek("behind_nat", SettingValue::boolean) == Some(true) => Ok(()),
+        Err(problem) => {
+            let error = document.error_about("addresses", problem);
+            document.set(Path::new("not found"), &Assignment::list("addresses", [search.listen]));
+            Err(error)
+        }
+    }
 }

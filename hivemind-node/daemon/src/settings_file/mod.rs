@@ -4,11 +4,13 @@
 //! docs/reference/settings.md are generated from the schema.
 
 mod address_choice;
+mod address_search;
 mod assignment;
 mod commands;
 mod effective;
 mod error;
 mod found;
+mod interfaces;
 mod node_settings;
 mod schema;
 mod sources;
@@ -24,7 +26,7 @@ pub use hivemind_core::duration_text::{DurationError, format as format_duration,
 pub use hivemind_core::role::parse_address;
 pub use hivemind_services::syslog::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
 pub use node_settings::{HttpTable, LogFormat, LogLevel, LogTable, NodeSettings, SOCKET_FILE};
-pub use schema::{DEFAULT_CONFIG, DEFAULT_DATA_DIR};
+pub use schema::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET};
 pub use sources::SettingsSources;
 pub use template::{settings_reference, settings_template};
 

@@ -11,16 +11,21 @@ use std::{fs, io};
 
 use hivemind_atomic_file::read_text;
 use hivemind_core::role::SettingValue;
+use hivemind_runtime::Seed;
 
 use super::assignment::{Assignment, VARIABLE_PREFIX};
 use super::error::SettingsFileError;
-use super::schema::{DEFAULT_DATA_DIR, TOKEN_FILE};
+use super::node_settings::{SOCKET_FILE, read_seeds};
+use super::schema::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET, TOKEN_FILE};
+use super::template::settings_template;
 use super::toml_document::SettingsDocument;
 
 /// The file in the data folder with the options of `hivemind join`.
 pub(super) const KEPT_FILE: &str = "settings.toml";
 /// The folder with further settings files, beside `node.toml`.
 const FOLDER: &str = "conf.d";
+/// The container image sets this variable, because only its data folder is in a volume.
+const VOLUME_VARIABLE: &str = "HIVEMIND_OPTIONS_IN_DATA_DIR";
 /// The origin of options.
 const OPTIONS: &str = "the command line";
 
@@ -42,7 +47,8 @@ impl SettingsSources {
     /// A file cannot be read, or a variable is unknown.
     pub fn read(config: &Path) -> Result<Self, SettingsFileError> {
         let sources = SettingsSources::read_optional(config)?;
-        if sources.files.is_empty() && sources.overrides.is_empty() && !config.with_file_name(TOKEN_FILE).exists() {
+        let has_options = sources.keeps_options_in_data_dir() && Path::new(DEFAULT_DATA_DIR).join(KEPT_FILE).exists();
+        if sources.files.is_empty() && sources.overrides.is_empty() && !has_options && !config.with_file_name(TOKEN_FILE).exists() {
             return Err(SettingsFileError::Unreadable { path: config.to_owned(), source: rustix::io::Errno::NOENT.into() });
         }
         Ok(sources)
@@ -89,6 +95,33 @@ impl SettingsSources {
     /// Whether `node.toml` exists.
     pub fn has_config(&self) -> bool {
         self.files.first().is_some_and(|(path, _)| *path == self.config)
+    }
+
+    /// Whether `node.toml` exists, and is more than the empty template that the daemon writes after a join.
+    pub(crate) fn has_edited_config(&self) -> bool {
+        self.has_config() && self.files[0].1 != settings_template::<&str>(&[])
+    }
+
+    /// Whether a missing `node.toml` stays missing, because it would be lost with its container.
+    pub fn keeps_options_in_data_dir(&self) -> bool {
+        std::env::var_os(VOLUME_VARIABLE).is_some_and(|value| value == "1")
+            && self.config == Path::new(DEFAULT_CONFIG)
+            && self.document().1 == Path::new(DEFAULT_DATA_DIR)
+    }
+
+    /// The setting `seeds`. Empty if it is invalid.
+    pub fn seeds(&self) -> Vec<Seed> {
+        self.document().0.peek("seeds", read_seeds).unwrap_or_default()
+    }
+
+    /// The socket of the daemon if no readable source names one.
+    pub(super) fn default_socket(&self, data_dir: &Path) -> PathBuf {
+        // The data folder may name the socket of the service, but the group `hivemind` cannot read it there.
+        let is_closed = fs::File::open(data_dir.join(KEPT_FILE)).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+        if is_closed && self.config == Path::new(DEFAULT_CONFIG) && Path::new(SERVICE_SOCKET).exists() {
+            return SERVICE_SOCKET.into();
+        }
+        data_dir.join(SOCKET_FILE)
     }
 
     /// Adds an option of the command line. It replaces other values.

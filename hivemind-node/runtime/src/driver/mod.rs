@@ -17,10 +17,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use bytes::Bytes;
 use hivemind_core::frame::Channel;
-use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
 use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
+use hivemind_core::wire::host_config::Section;
 use hivemind_supervisor::{TaskTracker, catch_panic, panic_text};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot};
@@ -62,6 +64,7 @@ pub(crate) struct Driver {
     storage: Storage,
     workers: Arc<WorkerThreads>,
     former_addresses: Vec<SocketAddr>,
+    first_request: Option<Request>,
 }
 
 /// Where the driver receives its inputs.
@@ -96,7 +99,7 @@ impl Driver {
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
         }
-        Ok(Driver { node, machine, clock, storage, workers, former_addresses: Vec::new() })
+        Ok(Driver { node, machine, clock, storage, workers, former_addresses: Vec::new(), first_request: None })
     }
 
     pub(crate) fn status(&self) -> DriverStatus {
@@ -119,6 +122,17 @@ impl Driver {
         self.former_addresses = former_addresses;
     }
 
+    /// The body of a section in the stored config of this node.
+    pub(crate) fn own_section(&self, kind: &SectionKind) -> Option<Bytes> {
+        self.machine.own_section(kind)
+    }
+
+    /// Changes the stored config before the node sends anything, and before the requests of roles.
+    pub(crate) fn publish_first(&mut self, sections: Vec<Section>) {
+        let (response, _unread) = oneshot::channel();
+        self.first_request = Some(Request::Publish { sections, response });
+    }
+
     /// The clock by which [`DriverStatus`] gives times.
     pub(crate) fn clock(&self) -> Clock {
         self.clock
@@ -139,6 +153,8 @@ impl Driver {
         tasks: &TaskTracker,
     ) -> DriverTask {
         transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
+        let mut pending = PendingRequests::default();
+        let batch = Vec::from_iter(self.first_request.map(|request| pending.accept(request)));
         DriverTask {
             needed_format: self.storage.needed_format(),
             reopener: self.storage.group_logs().map(LogReopener::new),
@@ -151,10 +167,10 @@ impl Driver {
             transport,
             inputs,
             outputs,
-            pending: PendingRequests::default(),
+            pending,
             replies: 0,
             alarm: Alarm::default(),
-            batch: Vec::new(),
+            batch,
             effects: Vec::new(),
             unsent: BTreeSet::new(),
             withheld: BTreeMap::new(),

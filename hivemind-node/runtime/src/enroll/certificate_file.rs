@@ -50,6 +50,11 @@ impl FirstVoters {
     }
 }
 
+/// The addresses through which the node of a data folder has enrolled. Empty if it has created its cluster.
+pub fn first_voter_addresses(folder: &Path) -> Vec<SocketAddr> {
+    FirstVoters::load(folder).addresses
+}
+
 /// Whether a data folder has a certificate.
 pub fn has_certificate(folder: &Path) -> bool {
     fs::exists(folder.join(FILE)).unwrap_or(true)

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,11 +28,14 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum time to wait for a response. The Raft group gives up a proposal after 5 s.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 const RETRY_DELAY: Duration = Duration::from_millis(300);
+/// The second list of servers is asked if the first one has not decided within this time.
+const HEAD_START: Duration = Duration::from_millis(500);
 const SILENT: &str = "does not answer";
 const OTHER_CLUSTER: &str = "belongs to another cluster";
 
 /// The server of an enrollment connection, a verified member of a cluster.
 pub(super) struct VerifiedServer {
+    pub(super) address: SocketAddr,
     pub(super) cluster: ClusterId,
     /// Certificates of the CAs that verified the server.
     pub(super) roots: Vec<CertificateDer<'static>>,
@@ -181,6 +185,38 @@ impl EnrollmentClient {
         }
     }
 
+    /// Like [`request`](Self::request), with two lists of servers. Silent servers in one list do not use up the time of the other.
+    pub(super) async fn request_from_either(
+        &self,
+        first: &[SocketAddr],
+        second: &[SocketAddr],
+        create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
+    ) -> Result<(EnrollmentResponse, VerifiedServer), EnrollError> {
+        let mut from_first = pin!(self.request(first, &create_request, REQUEST_TIMEOUT));
+        if second.is_empty() {
+            return from_first.await;
+        }
+        let mut from_second = pin!(async {
+            tokio::time::sleep(HEAD_START).await;
+            self.request(second, &create_request, REQUEST_TIMEOUT).await
+        });
+        let (earlier, has_first_ended) = tokio::select! {
+            result = &mut from_first => (result, true),
+            result = &mut from_second => (result, false),
+        };
+        let Err(earlier) = earlier else { return earlier };
+        let later = if has_first_ended { from_second.await } else { from_first.await };
+        let Err(EnrollError::NoDecision(mut results)) = later else { return later };
+        match earlier {
+            EnrollError::NoDecision(more) => results.extend(more),
+            EnrollError::OtherCa { address } => results.push((address, OTHER_CLUSTER)),
+            other => return Err(other),
+        }
+        results.sort_unstable();
+        results.dedup();
+        Err(EnrollError::NoDecision(results))
+    }
+
     /// Checks that a member of the cluster answers at an address, with a TLS handshake. Returns its key.
     ///
     /// # Errors
@@ -260,7 +296,7 @@ impl EnrollmentClient {
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
         let connection = self.connect(config, address, patience).await?;
-        let result = match self.verified_server(&connection) {
+        let result = match self.verified_server(&connection, address) {
             Some(server) => {
                 let limit = extended_timeout(RESPONSE_TIMEOUT, round_trip(&connection));
                 let response = timeout(limit, exchange(&connection, &create_request(&server))).await;
@@ -275,10 +311,10 @@ impl EnrollmentClient {
     }
 
     /// Returns the identity of the server, which the TLS verifier has accepted.
-    fn verified_server(&self, connection: &Connection) -> Option<VerifiedServer> {
+    fn verified_server(&self, connection: &Connection, address: SocketAddr) -> Option<VerifiedServer> {
         let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
         let roots = self.expected_ca.roots(chain.get(1..)?)?;
-        Some(VerifiedServer { cluster: roots.first().and_then(ca_cluster)?, roots, channel: channel_binding(connection)? })
+        Some(VerifiedServer { address, cluster: roots.first().and_then(ca_cluster)?, roots, channel: channel_binding(connection)? })
     }
 }
 

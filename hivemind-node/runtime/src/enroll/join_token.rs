@@ -90,6 +90,8 @@ pub struct JoinToken {
     ca_fingerprint: Fingerprint,
     seed: [u8; 32],
     addresses: Vec<SocketAddr>,
+    /// See [`JoinToken::with_seeds`].
+    pub(super) other_members: Vec<SocketAddr>,
 }
 
 impl JoinToken {
@@ -103,7 +105,7 @@ impl JoinToken {
         let mut seed = [0; 32];
         SystemRandom::new().fill(&mut seed).map_err(|_| KeyError::NoRandomness)?;
         let addresses = addresses.iter().copied().take(MAX_TOKEN_ADDRESSES).collect();
-        Ok(JoinToken { ca_fingerprint, seed, addresses })
+        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new() })
     }
 
     /// Returns the fingerprint of the cluster's CA.
@@ -114,6 +116,13 @@ impl JoinToken {
     /// Returns the addresses of voters.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
+    }
+
+    /// Lets an enrollment also ask these members, so that the token works after its voters have moved. They are not part of its text.
+    #[must_use]
+    pub fn with_seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
+        self.other_members = seeds.into_iter().filter(|seed| !self.addresses.contains(seed)).collect();
+        self
     }
 
     /// Returns the public key of the token, which identifies it in the cluster.
@@ -197,7 +206,7 @@ impl JoinToken {
         if !(1..=MAX_TOKEN_ADDRESSES).contains(&addresses.len()) {
             return Err(TokenError::Addresses);
         }
-        Ok(JoinToken { ca_fingerprint, seed, addresses })
+        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new() })
     }
 }
 
@@ -227,7 +236,7 @@ mod tests {
     #[test]
     fn the_encoding_of_join_tokens_is_as_released() {
         let addresses = vec!["192.0.2.1:6550".parse().unwrap(), "[fd00::1]:6551".parse().unwrap()];
-        let token = JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses };
+        let token = JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses, other_members: Vec::new() };
         hivemind_types::testing::Format::new("join-token", VERSION)
             .with_bytes("line", token.line())
             .with_bytes("id", token.id().0)

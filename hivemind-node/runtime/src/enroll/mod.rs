@@ -37,7 +37,7 @@ use rustls::pki_types::CertificateDer;
 
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
-pub use certificate_file::{FirstVoters, has_certificate, load_certificate, save_certificate};
+pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, load_certificate, save_certificate};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
 use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};
@@ -174,9 +174,13 @@ pub(crate) async fn enroll_with_token(
         EnrollmentRequest::Enroll { enrollment: SignedEnrollment::new(enrollment, &secret, &*keys).into(), request: request.clone() }
     };
     let client = EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint()))?;
-    let (response, peer) = client.request(token.addresses(), create_request, REQUEST_TIMEOUT).await?;
+    let (response, peer) = client.request_from_either(token.addresses(), &token.other_members, create_request).await?;
+    let mut addresses = token.addresses().to_vec();
+    if !addresses.contains(&peer.address) {
+        addresses.insert(0, peer.address);
+    }
     let (identity, keys) = check_response(response, peer, keys, name)?;
-    Ok((identity, FirstVoters { keys, addresses: token.addresses().to_vec() }))
+    Ok((identity, FirstVoters { keys, addresses }))
 }
 
 /// Requests a new certificate for an enrolled key from the voters at `addresses`.
@@ -195,7 +199,7 @@ fn check_response(
     keys: Arc<Ed25519Keys>,
     name: &NodeName,
 ) -> Result<(NodeIdentity, Vec<PublicKey>), EnrollError> {
-    let VerifiedServer { cluster, roots, channel: _ } = peer;
+    let VerifiedServer { cluster, roots, .. } = peer;
     let (chain, voters): (Vec<_>, _) = match response {
         EnrollmentResponse::Issued { chain, voters } if chain.len() <= MAX_CERTIFICATES && voters.len() <= MAX_VOTERS => {
             (chain.into_iter().map(CertificateDer::from).collect(), voters)

@@ -51,7 +51,7 @@ impl AddressMonitor {
                 let problem = lost.map(|ip| {
                     format!(
                         "this machine does not have the address {ip}, at which the other hosts try to reach it; correct `addresses` in its \
-                         settings, or delete the file `found` in its data folder, and restart the daemon. If the settings are right already, no other \
+                         settings, and restart the daemon. If the settings are right already, no other \
                          host has heard of the change: add the new address of a voter to `seeds`, and restart the daemon"
                     )
                 });

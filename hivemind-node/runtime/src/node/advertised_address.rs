@@ -1,6 +1,8 @@
 //! Chooses the addresses that other nodes connect to.
 
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
+
+use hivemind_net::source_address;
 
 use crate::seeds::Seed;
 
@@ -28,15 +30,8 @@ pub fn advertised_addresses(configured: Vec<SocketAddr>, listen: SocketAddr, see
 }
 
 /// The address from which this machine reaches the first of `peers` that it has a route to, or else the address of its default route.
-/// Connecting a UDP socket sends nothing.
 pub fn own_address(peers: impl Iterator<Item = SocketAddr>) -> Option<IpAddr> {
     // Documentation addresses (RFC 5737, RFC 3849) stand for the rest of the world.
     let elsewhere = [SocketAddr::from(([192, 0, 2, 1], 9)), SocketAddr::from(([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1], 9))];
-    let source_address = |peer: SocketAddr| {
-        let any: SocketAddr = if peer.is_ipv4() { ([0; 4], 0).into() } else { ([0; 8], 0).into() };
-        let socket = UdpSocket::bind(any).ok()?;
-        socket.connect(peer).ok()?;
-        socket.local_addr().ok().map(|address| address.ip())
-    };
     peers.chain(elsewhere).find_map(source_address)
 }

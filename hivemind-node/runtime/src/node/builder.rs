@@ -18,7 +18,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_net::is_local_address;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
-use hivemind_sections::{Section, Service, ServiceSection};
+use hivemind_sections::{HostSection, Section, Service, ServiceSection};
 use hivemind_transport::{Transport, TransportSettings};
 use ring::rand::{SecureRandom, SystemRandom};
 use tokio::runtime::Handle;
@@ -29,7 +29,7 @@ use super::error::NodeStartError;
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity,
 };
-use super::service_registration::{OfferedServices, Publisher};
+use super::service_registration::{OfferedServices, Publisher, moved_host_section};
 use super::startup::{
     CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_registry_tasks,
     spawn_seed_resolver, spawn_transfer_monitor,
@@ -306,6 +306,7 @@ impl NodeBuilder {
         let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
         let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
         let offered = OfferedServices::new(self.offers, &self.publishes)?;
+        let chooses_addresses = self.publishes.contains(&HostSection::kind());
         if let Some(publisher) = Publisher::new(self.publishes, offered.as_ref()) {
             self.roles.push(InstalledRole::new(publisher));
         }
@@ -315,7 +316,7 @@ impl NodeBuilder {
         };
         let (storage, recovered, key) = open_storage(location, &self.identity).await?;
         let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
-        let prepared = prepare_identity(self.identity, &key, &name, folder.as_ref(), &specs, self.voter).await?;
+        let prepared = prepare_identity(self.identity, &key, &name, folder.as_ref(), &specs, self.voter, &self.seeds).await?;
         let PreparedIdentity { identity, ca_keys, first_voters } = prepared;
         let cluster = check_cluster(&identity, &recovered)?;
         let bootstrap = if self.bootstrap { Some(ClusterBootstrap { cluster, tag: random_number()? }) } else { None };
@@ -377,6 +378,13 @@ impl NodeBuilder {
                 });
             }
         };
+        // The node offers its stored config as soon as it is a member, which can be long before a role publishes a new one.
+        if !chooses_addresses
+            && let Some(stored) = driver.own_section(&HostSection::kind())
+            && let Some(sections) = moved_host_section(&stored, &driver.addresses_of(&transport.public()), &addresses)
+        {
+            driver.publish_first(sections);
+        }
         // If the node has another address than before, or than the cluster knows, its data folder may be a copy, or there is one. The other
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());

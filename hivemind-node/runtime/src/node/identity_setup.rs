@@ -14,6 +14,7 @@ use hivemind_storage::{NodeKey, Storage};
 use super::error::NodeStartError;
 use crate::ca_key_store::CaKeyStore;
 use crate::enroll::{self, FirstVoters, JoinToken};
+use crate::seeds::{Seed, resolve_all};
 
 /// Where a node stores its data.
 pub(super) enum StorageLocation {
@@ -71,6 +72,7 @@ pub(super) async fn prepare_identity(
     folder: Option<&PathBuf>,
     roles: &[RoleSpec],
     voter: bool,
+    seeds: &[Seed],
 ) -> Result<PreparedIdentity, NodeStartError> {
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     match source {
@@ -83,7 +85,7 @@ pub(super) async fn prepare_identity(
             let ca_keys = Some(Arc::new(CaKeyStore::external(authority)));
             Ok(PreparedIdentity { identity, ca_keys, first_voters: FirstVoters::default() })
         }
-        IdentitySource::DataFolder(first) => load_or_obtain_certificate(first, keys, name, folder, roles, voter).await,
+        IdentitySource::DataFolder(first) => load_or_obtain_certificate(first, keys, name, folder, roles, voter, seeds).await,
     }
 }
 
@@ -94,6 +96,7 @@ async fn load_or_obtain_certificate(
     folder: Option<&PathBuf>,
     roles: &[RoleSpec],
     voter: bool,
+    seeds: &[Seed],
 ) -> Result<PreparedIdentity, NodeStartError> {
     let ca_keys = Arc::new(CaKeyStore::open(folder)?);
     if let Some(folder) = folder
@@ -114,6 +117,7 @@ async fn load_or_obtain_certificate(
         FirstCertificate::Token(token) => token,
         FirstCertificate::TokenFile(path) => JoinToken::read(&path)?,
     };
+    let token = token.with_seeds(resolve_all(seeds).await);
     let (identity, first_voters) = enroll::enroll_with_token(&token, keys, name, roles, voter).await?;
     if let Some(folder) = folder {
         first_voters.save(folder)?;

@@ -6,6 +6,7 @@ use hivemind_core::ids::SectionKind;
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config;
+use hivemind_net::{is_local_address, is_private};
 use hivemind_sections::{HostSection, IntoSections as _, Section as _, SectionError, Service, ServiceSection};
 
 /// The services that the program offers on this machine.
@@ -31,6 +32,20 @@ impl OfferedServices {
         let host = self.with_addresses.then(|| (&HostSection { addresses }).into_sections().ok()).flatten();
         host.into_iter().flatten().chain(self.services).collect()
     }
+}
+
+/// The section that replaces the `stored` addresses of a host which has moved from `former` to `advertised`. `None` if they are still right.
+pub(super) fn moved_host_section(stored: &[u8], former: &[SocketAddr], advertised: &[SocketAddr]) -> Option<Vec<host_config::Section>> {
+    let stored = HostSection::decode(stored).ok()?.addresses;
+    let former = unique_addresses(former);
+    let addresses = unique_addresses(advertised);
+    // In a cluster on a single machine, the published addresses are only examples.
+    if stored.is_empty() || stored == addresses || addresses.iter().any(IpAddr::is_loopback) {
+        return None;
+    }
+    // Addresses that an operator has named in a host file stay. The cluster knows no former address of a host behind NAT.
+    let is_outdated = if former.is_empty() { stored.iter().all(|ip| is_private(*ip) && !is_local_address(*ip)) } else { stored == former };
+    if is_outdated { (&HostSection { addresses }).into_sections().ok() } else { None }
 }
 
 /// The IP addresses without ports, each once.

@@ -32,7 +32,7 @@ fn assert_damaged(dir: &Path, part: &str) {
     match open_error(dir) {
         OpenError::Damaged { file, repair, .. } => {
             assert!(file.to_string_lossy().contains(part), "the error names {}", file.display());
-            assert!(repair.starts_with("mv "), "{repair}");
+            assert!(repair.starts_with("mv ") || repair.contains(" -exec mv "), "{repair}");
         }
         other => panic!("{other}"),
     }

@@ -16,5 +16,5 @@ pub use connect::{connect, connect_to, lookup};
 pub use fair_slot_pool::{FairSlotPool, PoolSlot};
 pub use ipv4_fallback::{create_socket, has_ipv6};
 pub use listener::{accepts_remote_clients, listen, listen_early};
-pub use local_address::{is_local_address, is_local_in_scope, is_private};
+pub use local_address::{is_local_address, is_local_in_scope, is_private, source_address};
 pub use source_network::source_network;

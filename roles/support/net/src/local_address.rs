@@ -27,6 +27,15 @@ pub fn is_local_in_scope(mut address: SocketAddr) -> bool {
     ip.is_unspecified() || socket.connect(address).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
 }
 
+/// The address from which this machine would reach `peer`. `None` if it has no route. Connecting a UDP socket sends nothing.
+pub fn source_address(peer: SocketAddr) -> Option<IpAddr> {
+    let any: SocketAddr = if peer.is_ipv4() { ([0; 4], 0).into() } else { ([0; 8], 0).into() };
+    let socket = UdpSocket::bind(any).ok()?;
+    socket.connect(peer).ok()?;
+    // A route can outlive the last address of its interface.
+    Some(socket.local_addr().ok()?.ip()).filter(|ip| !ip.is_unspecified())
+}
+
 /// Whether an address is only valid inside a private network (RFC 1918, RFC 4193). Public addresses are often translated on the way (NAT).
 pub fn is_private(ip: IpAddr) -> bool {
     match ip {

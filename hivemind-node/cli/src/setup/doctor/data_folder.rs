@@ -10,6 +10,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_daemon::DaemonError;
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_runtime::enroll::has_certificate;
+use hivemind_storage::LOCK_FILE;
 use tokio::time::Instant;
 
 use super::{CheckResult, fail, ok, warn};
@@ -51,9 +52,13 @@ pub(super) fn check_disk(folder: &Path) -> [CheckResult; 2] {
 fn check_owner(folder: &Path, owner: u32, mode: u32) -> CheckResult {
     let this_user = rustix::process::geteuid().as_raw();
     let message = format!("{} belongs to user {owner}, mode {mode:03o}", folder.display());
-    if owner != this_user {
-        warn("data", format!("{message}, but you are user {this_user}: run this command and the daemon as the owner"))
-    } else if mode & 0o077 != 0 {
+    // The daemon can use a volume of root through its group. Its files then show its user.
+    let daemon_user = if owner == 0 { fs::metadata(folder.join(LOCK_FILE)).map_or(owner, |lock| lock.uid()) } else { owner };
+    if this_user != daemon_user && this_user != 0 {
+        warn("data", format!("{message}, but you are user {this_user}: run this command as the daemon's user or as root"))
+    } else if daemon_user != owner && mode & 0o002 != 0 {
+        warn("data", format!("{message}: all users can replace the node's files; give it to the daemon's group, and run chmod 770"))
+    } else if daemon_user == owner && mode & 0o077 != 0 {
         warn("data", format!("{message}: other users can read the node's key; run chmod 700, or start the daemon, which does it"))
     } else {
         ok("data", message)

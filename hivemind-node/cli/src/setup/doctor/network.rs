@@ -45,8 +45,7 @@ pub(super) fn check_addresses(settings: &NodeSettings) -> impl Iterator<Item = C
     foreign.map(|ip| {
         warn(
             "addresses",
-            format!("this machine does not have the address {ip}; unless other nodes reach it there by NAT, change `addresses`. If the host has found the address itself, \
-                 delete the file `found` in its data folder"),
+            format!("this machine does not have the address {ip}; unless other nodes reach it there by NAT, change `addresses`"),
         )
     })
 }

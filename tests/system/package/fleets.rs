@@ -1,0 +1,51 @@
+//! Follows the guide for many hosts as printed, on machines with systemd and the Debian package.
+
+use crate::sandbox::Sandbox;
+use crate::{quickstart, warnings};
+
+const MANUAL: &str = include_str!("../../../docs/guides/fleets.md");
+
+/// Writes the block of the manual whose first line names this file.
+fn install_file(machine: &Sandbox, path: &str) {
+    let text = MANUAL.split_once(&format!("```toml\n# {path}\n")).unwrap().1.split_once("```").unwrap().0;
+    machine.sh(&format!("install -D -m 644 /dev/stdin {path} <<'END'\n{text}END"));
+}
+
+/// Runs the first command of the manual that begins with `start`, and returns the token that it has written.
+fn create_token(voter: &Sandbox, start: &str) -> String {
+    let command = MANUAL.lines().find(|line| line.starts_with(start)).unwrap();
+    voter.wait_for_output(&format!("cd /run; {command}"), "");
+    voter.sh("cat /run/join-token").trim().to_owned()
+}
+
+#[test]
+fn hosts_with_the_same_files_join_by_themselves_and_nothing_warns() {
+    let machines: [Sandbox; 4] = Sandbox::network();
+    let [first, second, third, host] = &machines;
+    for machine in &machines {
+        machine.sh("dpkg -i /opt/hivemind.deb");
+    }
+    host.sh("systemctl enable --now hivemind");
+    assert_eq!(host.run("systemctl is-active hivemind").stdout, "inactive\n", "there is nothing to start with");
+    for machine in &machines {
+        install_file(machine, "/etc/hivemind/node.toml");
+    }
+    for voter in [first, second, third] {
+        install_file(voter, "/etc/hivemind/conf.d/voter.toml");
+    }
+    first.sh("mount -t tmpfs -o mode=755 volume /var/lib/hivemind; mkdir -m 700 /var/lib/hivemind/lost+found");
+    let [init, _] = quickstart::commands(2);
+    first.sh(init);
+    let for_voters = create_token(first, "hivemind token create --voter");
+    let for_hosts = create_token(first, "hivemind token create --ttl");
+    for (machine, token) in [(second, &for_voters), (third, &for_voters), (host, &for_hosts)] {
+        machine.sh(&format!("echo {token} | install -g hivemind -m 640 /dev/stdin /etc/hivemind/join-token"));
+        machine.sh("systemctl enable --now hivemind");
+    }
+    first.wait_for_output("hivemind members --json", "192.0.2.4:6550");
+    warnings::wait_for_none(&machines);
+    for machine in [first, host] {
+        machine.wait_for_output("setpriv --reuid nobody --regid nogroup --groups hivemind hivemind members", "eu2");
+        assert_eq!(machine.run("setpriv --reuid nobody --regid nogroup --clear-groups hivemind members").status, 3);
+    }
+}
