@@ -188,6 +188,7 @@ impl Start<'_> {
         cluster.start_with(hosts).await;
         tokio::select! {
             () = publish_changes(cluster, watch, servers) => Ok(()),
+            never = cluster.forget_removed_hosts() => match never {},
             Err(error) = async {
                 self.print_ready_message(&initial_hosts).await?;
                 if let Some(demo) = self.demo {

@@ -196,7 +196,7 @@ impl Configs {
         }
         let peer = cluster.state.member(peer);
         let is_common = |host: NodeId| {
-            let host = cluster.state.member(host).filter(|host| host.joined <= up_to);
+            let host = cluster.state.host(host).filter(|host| host.joined <= up_to);
             host.zip(peer).is_some_and(|(host, peer)| peer.subscribes_to(host))
         };
         read(HashTreeView { tree, filter: Some(&is_common) })

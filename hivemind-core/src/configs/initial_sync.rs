@@ -196,7 +196,7 @@ impl Configs {
         if !placement::is_listed(cluster.state, ctx.node) {
             return;
         }
-        let missing = self.store.hash_tree().missing_hosts().iter().copied();
+        let missing = self.store.hash_tree().missing_hosts().iter().copied().filter(|host| cluster.state.is_member(*host));
         let missing: Vec<NodeId> = missing.filter(|host| !self.hosts_without_config.contains(host)).collect();
         let own = ctx.node;
         for host in ctx.rng.sample(&missing, MISSING_PER_PERIOD) {

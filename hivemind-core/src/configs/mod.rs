@@ -25,6 +25,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 use self::anti_entropy::AntiEntropy;
@@ -36,7 +37,7 @@ use self::own_config::OwnConfig;
 use self::store::{ConfigStore, InsertOutcome};
 use self::subscribers::Subscribers;
 use self::unresponsive_peers::UnresponsivePeers;
-use crate::cluster_state::ClusterState;
+use crate::cluster_state::{AbsentHost, ClusterState};
 use crate::context::{Context, Report};
 use crate::ids::{NodeId, SectionKind, Seq};
 use crate::injected_bug::InjectedBug;
@@ -92,6 +93,8 @@ pub struct Configs {
     responses: UnresponsivePeers,
     /// The members of this node's neighborhood.
     neighborhood: OrdSet<NodeId>,
+    /// The hosts that were down at the last event.
+    absent_hosts: OrdMap<NodeId, AbsentHost>,
     /// Hosts that said that they have no config. They are not asked again, because they send the first one themselves.
     hosts_without_config: BTreeSet<NodeId>,
     /// The current rounds of the timers for offers and comparisons. Timers of earlier rounds do nothing.
@@ -130,6 +133,7 @@ impl Configs {
             broadcasts: BroadcastTrees::default(),
             responses: UnresponsivePeers::default(),
             neighborhood: OrdSet::new(),
+            absent_hosts: OrdMap::new(),
             hosts_without_config: BTreeSet::new(),
             offer_round: 0,
             compare_round: 0,
@@ -140,6 +144,11 @@ impl Configs {
     /// The current configs, by member.
     pub fn by_member(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
         self.store.configs()
+    }
+
+    /// The last configs of the hosts that were removed as failed, by their last ids.
+    pub(crate) fn of_absent_hosts(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
+        self.store.of_absent_hosts()
     }
 
     /// The seq of the last version of the node's own config. 0 if there is none.
@@ -169,6 +178,7 @@ impl Configs {
 
     /// Restores a config from the cache. It is checked like one from the network.
     pub fn restore(&mut self, cached: HeldConfig, cluster_state: &ClusterState, ctx: &Context<'_>) {
+        self.absent_hosts = cluster_state.absent_by_id().clone();
         let _ = self.store.insert(cached, cluster_state, ctx.keys);
     }
 
@@ -216,9 +226,13 @@ impl Configs {
         }
     }
 
-    /// The cluster state was replaced as a whole. Drops the configs of former members.
+    /// The cluster state was replaced as a whole. Drops the configs of the hosts that are gone.
     pub fn handle_new_cluster_state(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
-        self.retain_members(|member| cluster.state.member(*member).is_some(), ctx);
+        self.retain_members(|member| cluster.state.host(*member).is_some(), ctx);
+        for host in self.absent_hosts.keys().chain(cluster.state.absent_by_id().keys()) {
+            self.store.classify(*host, cluster.state);
+        }
+        self.absent_hosts = cluster.state.absent_by_id().clone();
         self.subscribers = Subscribers::new(cluster.state, ctx.node);
         self.store.rebuild_hash_tree(&self.subscribers, cluster.state);
         self.hosts_without_config.clear();
@@ -229,6 +243,19 @@ impl Configs {
     fn retain_members(&mut self, kept: impl Fn(&NodeId) -> bool, ctx: &mut Context<'_>) {
         for member in self.store.retain(kept) {
             self.remove_from_cache(member, ctx);
+            self.outputs.push_back(Output::ConfigChanged { member });
+        }
+    }
+
+    /// Reports what has changed about the hosts that are down. Drops the configs of those that are gone, or have a new id.
+    fn follow_absent_hosts(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
+        let before = std::mem::replace(&mut self.absent_hosts, state.absent_by_id().clone());
+        for change in before.diff(state.absent_by_id()) {
+            let (DiffItem::Add(&member, _) | DiffItem::Update { new: (&member, _), .. } | DiffItem::Remove(&member, _)) = change;
+            // The state may be ahead of the events. If the host was a voter, the event that ends its membership decides about its config.
+            if state.host(member).is_none() && !self.store.configs().contains_key(&member) && self.store.remove(member) {
+                self.remove_from_cache(member, ctx);
+            }
             self.outputs.push_back(Output::ConfigChanged { member });
         }
     }
@@ -257,10 +284,12 @@ impl Configs {
 
     /// Handles an event that was applied to the cluster state.
     pub fn handle_event(&mut self, event: &Event, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+        self.follow_absent_hosts(cluster.state, ctx);
         match event {
             Event::Joined { member, supersedes, .. } => {
                 if let Some(old) = supersedes {
-                    self.forget_member(*old, ctx);
+                    self.remove_from_cache(*old, ctx);
+                    self.forget_member(*old);
                 }
                 self.subscribers.add(member);
                 let waited = self.store.member_joined(member.node, *supersedes, self.subscribers.subscribes_to(member));
@@ -279,10 +308,16 @@ impl Configs {
             }
             Event::Left { node, .. } => {
                 let held = self.own_config.holders.contains(node);
-                if self.store.remove(*node) {
+                if self.store.version(*node).is_some() {
                     self.outputs.push_back(Output::ConfigChanged { member: *node });
                 }
-                self.forget_member(*node, ctx);
+                if self.absent_hosts.contains_key(node) {
+                    self.store.classify(*node, cluster.state);
+                } else {
+                    self.store.remove(*node);
+                    self.remove_from_cache(*node, ctx);
+                }
+                self.forget_member(*node);
                 if self.neighborhood.contains(node) {
                     self.update_neighborhood(cluster, ctx);
                     self.refresh_replicas(cluster, ctx);
@@ -330,8 +365,7 @@ impl Configs {
     }
 
     /// Forgets a member whose membership ended.
-    fn forget_member(&mut self, node: NodeId, ctx: &mut Context<'_>) {
-        self.remove_from_cache(node, ctx);
+    fn forget_member(&mut self, node: NodeId) {
         self.subscribers.remove(node);
         self.broadcasts.forget(node);
         self.responses.forget(node);

@@ -29,10 +29,12 @@ pub(super) enum InsertOutcome {
 /// The maximum size of all configs that wait for the join of their members: 4 MiB.
 const MAX_WAITING_BYTES: usize = 4 << 20;
 
-/// The current config of each member, and a limited number of configs whose members have not joined yet.
+/// The current config of each member, the last one of each host that is down, and a limited number of configs whose members have not joined yet.
 #[derive(Debug, Default)]
 pub(super) struct ConfigStore {
     configs: OrdMap<NodeId, Arc<SignedConfig>>,
+    /// They are stored and compared like the others, so that a new subscriber gets them too.
+    of_absent_hosts: OrdMap<NodeId, Arc<SignedConfig>>,
     versions: BTreeMap<NodeId, ConfigVersion>,
     hash_tree: HashTree,
     waiting: BTreeMap<NodeId, HeldConfig>,
@@ -48,6 +50,10 @@ impl ConfigStore {
         &self.configs
     }
 
+    pub(super) fn of_absent_hosts(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
+        &self.of_absent_hosts
+    }
+
     /// The hashes of the configs that this node subscribes to.
     pub(super) fn hash_tree(&self) -> &HashTree {
         &self.hash_tree
@@ -57,7 +63,7 @@ impl ConfigStore {
     pub(super) fn rebuild_hash_tree(&mut self, subscribers: &Subscribers, cluster_state: &ClusterState) {
         self.hash_tree = HashTree::default();
         if subscribers.is_subscriber() {
-            for host in cluster_state.members().values().filter(|member| subscribers.subscribes_to(member)) {
+            for host in cluster_state.hosts().filter(|member| subscribers.subscribes_to(member)) {
                 self.hash_tree.add_host(host.node, self.versions.get(&host.node));
             }
         }
@@ -68,7 +74,8 @@ impl ConfigStore {
     }
 
     pub(super) fn entry(&self, member: NodeId) -> Option<HeldConfig> {
-        self.configs.get(&member).map(|config| HeldConfig { member, config: SignedConfig::clone(config) })
+        let config = self.configs.get(&member).or_else(|| self.of_absent_hosts.get(&member))?;
+        Some(HeldConfig { member, config: SignedConfig::clone(config) })
     }
 
     /// Stores a config if it is newer than the current one and its signature is valid.
@@ -77,7 +84,7 @@ impl ConfigStore {
         if !config.config.is_within_limits() || config.config.node > *member {
             return InsertOutcome::Invalid("a config that exceeds its limits");
         }
-        let Some(host) = cluster_state.member(*member) else {
+        let Some(host) = cluster_state.host(*member) else {
             if is_past_or_out_of_scope(cluster_state, *member) {
                 return InsertOutcome::Outdated { conflict: false };
             }
@@ -98,7 +105,18 @@ impl ConfigStore {
         self.versions.insert(*member, version);
         self.hash_tree.set_version(*member, &version);
         self.configs.insert(*member, Arc::new(incoming.config));
+        self.classify(incoming.member, cluster_state);
         InsertOutcome::Stored { member: incoming.member, conflict: same_seq }
+    }
+
+    /// Moves a config between those of members and those of hosts that are down.
+    pub(super) fn classify(&mut self, host: NodeId, cluster_state: &ClusterState) {
+        if !cluster_state.is_member(host) {
+            self.of_absent_hosts.extend(self.configs.remove_with_key(&host));
+        } else if self.of_absent_hosts.contains_key(&host) {
+            // A recovery of the cluster has discarded its failure.
+            self.configs.extend(self.of_absent_hosts.remove_with_key(&host));
+        }
     }
 
     /// Keeps a config whose signature cannot be checked yet. If there are too many, the members that will join last
@@ -146,8 +164,9 @@ impl ConfigStore {
     pub(super) fn remove(&mut self, member: NodeId) -> bool {
         self.waiting.remove(&member);
         self.hash_tree.remove_host(member);
-        self.versions.remove(&member);
-        self.configs.remove(&member).is_some()
+        self.configs.remove(&member);
+        self.of_absent_hosts.remove(&member);
+        self.versions.remove(&member).is_some()
     }
 
     /// Drops the configs of all members for which `kept` is false, and returns these members.

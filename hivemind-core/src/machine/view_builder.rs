@@ -56,10 +56,12 @@ impl ViewBuilder {
             unreachable: cluster.unreachable.clone(),
             condition,
         };
+        let mut last_configs = configs.of_absent_hosts().clone();
         // Clients must not get the addresses of a failed voter, although it stays a member.
         for failed in cluster.state.failed() {
-            view.configs.remove(&failed);
+            last_configs.extend(view.configs.remove_with_key(&failed));
         }
+        view.set_last_configs(last_configs);
         corrupt_view(settings, &mut view, &mut changed);
         let view = Arc::new(view);
         self.current = Some(Arc::clone(&view));

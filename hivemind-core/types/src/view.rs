@@ -71,6 +71,17 @@ impl View {
         self.cluster_state.member_by_name(host).and_then(|member| self.configs.get(&member.node))
     }
 
+    /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last ids. Never send clients to their addresses:
+    /// other machines may have these now.
+    pub fn last_configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
+        &self.cluster_state.last_configs.0
+    }
+
+    /// Replaces the [last configs](Self::last_configs).
+    pub fn set_last_configs(&mut self, configs: OrdMap<NodeId, Arc<SignedConfig>>) {
+        self.cluster_state.last_configs.0 = configs;
+    }
+
     /// Whether this node can reach a member. Members that it does not probe count as reachable.
     pub fn is_reachable(&self, node: NodeId) -> bool {
         !self.unreachable.contains(&node)

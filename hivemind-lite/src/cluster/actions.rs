@@ -221,11 +221,11 @@ impl Cluster {
         voters.len() == 1 && voters[0].name == *name
     }
 
-    /// The membership of a node.
+    /// The membership of a node, or its last one if it is down.
     pub(super) fn membership(&self, name: &NodeName) -> Result<Membership, ActionError> {
         let overview = self.overview();
         let proposer = self.proposer(&overview, name).ok_or(ActionError::NoOtherNode)?;
-        let member = overview.best_view().and_then(|view| view.cluster_state.member_by_name(name));
+        let member = overview.best_view().and_then(|view| view.cluster_state.host_by_name(name));
         let id = member.ok_or_else(|| ActionError::NoMembership(name.clone()))?.node;
         Ok(Membership { id, proposer })
     }

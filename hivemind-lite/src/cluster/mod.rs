@@ -4,6 +4,7 @@ mod actions;
 mod host_publisher;
 mod http_address;
 mod recent_events;
+mod removed_hosts;
 mod served_zone;
 mod shared_resources;
 mod start_limiter;

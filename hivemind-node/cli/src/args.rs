@@ -127,8 +127,12 @@ pub enum CliSubcommand {
         subcommand: MemberSubcommand,
     },
     /// List the problems of the whole cluster, and what to do about them
-    #[command(after_help = "Example:\n  hivemind problems")]
-    Problems,
+    #[command(after_help = "Example:\n  hivemind problems\n  hivemind problems --check")]
+    Problems {
+        /// Tell the result by the exit status: 0 without problems, 1 with problems, 3 if that cannot be found out
+        #[arg(long)]
+        check: bool,
+    },
     /// Stop sending clients to the services of a host, for example before maintenance
     ///
     /// Its name NAME.node.hive stays.

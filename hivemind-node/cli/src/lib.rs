@@ -90,7 +90,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Timing(args) => timing::run(&client()?, args, printer).await,
         CliSubcommand::Grants { subcommand } => grants::run(&client()?, subcommand, printer).await,
         CliSubcommand::Member { subcommand } => members::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Problems => problems::problems(&client()?, printer).await,
+        CliSubcommand::Problems { check } => problems::problems(&client()?, *check, printer).await,
         CliSubcommand::Drain { name, wait, reason } => members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await,
         CliSubcommand::Resume { name } => members::resume(&client()?, name.as_ref(), printer).await,
         CliSubcommand::Timeline(args) => cluster::timeline::timeline(&client()?, args, printer).await,

@@ -14,6 +14,7 @@ use hivemind_api::model::ApiErrorKind;
 use hivemind_client::EventSource;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
+use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::Tunnel;
 use hivemind_services::timeline::is_observer;
@@ -113,7 +114,8 @@ impl Forwardable {
 
     async fn send(&self, request: &RequestContext, tunnel: Tunnel, credential: Option<&HeaderValue>) -> Option<Response<Incoming>> {
         let mut message = Request::new(Body::from(request.body.clone()));
-        (*message.method_mut(), *message.uri_mut()) = (self.method.clone(), self.uri.clone());
+        *message.method_mut() = self.method.clone();
+        *message.uri_mut() = compatible_uri(&self.uri, &*request.app.handle.view()?);
         *message.headers_mut() = passed_on(request.headers.clone());
         // The body may have been converted to UTF-8.
         message.headers_mut().remove(header::CONTENT_LENGTH);
@@ -123,6 +125,13 @@ impl Forwardable {
         let limit = if is_file { FILE_TIMEOUT } else { request.app.settings.limits.request_timeout + GRACE };
         timeout(limit, exchange(tunnel, message)).await.ok()?
     }
+}
+
+/// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would refuse it.
+fn compatible_uri(uri: &Uri, view: &View) -> Uri {
+    let Some(query) = uri.query().filter(|_| !view.cluster_state.has_feature(HOSTS_2)) else { return uri.clone() };
+    let kept: Vec<&str> = query.split('&').filter(|parameter| !parameter.starts_with("down=")).collect();
+    format!("{}?{}", uri.path(), kept.join("&")).parse().unwrap_or_else(|_| uri.clone())
 }
 
 /// `None` if this node knows enough itself, or if no other member accepts a tunnel.

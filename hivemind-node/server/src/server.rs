@@ -12,7 +12,7 @@ use hivemind_net::{accepts_remote_clients, listen, listen_early};
 use hivemind_runtime::NodeHandle;
 use hivemind_services::timeline::{JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
-use hivemind_services::{history, revoked_services};
+use hivemind_services::{history, lost_services, revoked_services};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use hyper_util::service::TowerToHyperService;
 use thiserror::Error;
@@ -173,7 +173,7 @@ impl HttpListener {
         // It has a supervisor.
         tasks.spawn(record_history(Arc::clone(&app)));
         // It has a supervisor.
-        tasks.spawn(report_revoked_services(Arc::clone(&app)));
+        tasks.spawn(report_services(Arc::clone(&app)));
         let router = Api::Own(TowerToHyperService::new(router(Arc::clone(&app))));
         if let Some(api) = app.handle.role_handle::<Box<dyn RoleApi>>() {
             for address in api.addresses().0 {
@@ -192,11 +192,15 @@ impl HttpListener {
     }
 }
 
-async fn report_revoked_services(app: Arc<AppState>) {
+/// Reports services without a healthy instance, and those of revoked credentials, until the server stops.
+async fn report_services(app: Arc<AppState>) {
     let mut shutdown = app.shutdown.clone();
-    let mut supervisor = app.handle.supervisor("looks for services of revoked credentials");
+    let mut of_revoked = app.handle.supervisor("looks for services of revoked credentials");
+    let mut of_lost = app.handle.supervisor("looks for services without a healthy instance");
+    let report_lost = || lost_services::report(app.handle.clone(), &app.catalog);
     tokio::select! {
-        () = async { while supervisor.must_restart(revoked_services::report(&app.handle), app.handle.stopping()).await {} } => {}
+        () = async { while of_revoked.must_restart(revoked_services::report(&app.handle), app.handle.stopping()).await {} } => {}
+        () = async { while of_lost.must_restart(report_lost(), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
     }
 }

@@ -4,6 +4,7 @@
 
 pub mod catalog;
 pub mod history;
+pub mod lost_services;
 pub mod region_copies;
 pub mod revoked_services;
 pub mod syslog;

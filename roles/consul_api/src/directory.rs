@@ -63,7 +63,7 @@ fn maintenance(name: &str, instance: &str, reason: &str) -> CheckState {
 impl Host {
     /// A host of the view, with what the catalog has for it.
     pub(crate) fn new(view: &View, node: NodeId, catalog: Option<&CatalogHost>) -> Option<Host> {
-        let member = view.member(node);
+        let member = view.cluster_state.host(node);
         let peer = member.and_then(|member| member.addresses.first());
         let mut host = Host {
             name: member.map(|member| member.name.to_string()).or_else(|| catalog.map(CatalogHost::shown_name))?,
@@ -119,12 +119,13 @@ impl Host {
 }
 
 pub(crate) fn is_up(view: &View, node: NodeId) -> bool {
-    view.is_reachable(node) && !view.cluster_state.has_failed(node)
+    view.is_reachable(node) && !view.cluster_state.has_failed(node) && !view.cluster_state.absent_by_id().contains_key(&node)
 }
 
 impl Directory {
     fn update_host(&mut self, view: &View, node: NodeId) {
-        let host = Host::new(view, node, CatalogHost::of(view, node).as_ref()).map(Arc::new);
+        let catalog = CatalogHost::last_known(view, node).or_else(|| CatalogHost::of(view, node));
+        let host = Host::new(view, node, catalog.as_ref()).map(Arc::new);
         if host.as_ref() == self.by_id.get(&node) {
             return;
         }
@@ -159,7 +160,7 @@ impl Role for ConsulApi {
     }
 
     fn desired(&self, view: &View) -> Directory {
-        Directory::default().with_hosts(view, view.members().map(|member| member.node).chain(view.registered.keys().copied()))
+        Directory::default().with_hosts(view, view.cluster_state.hosts().map(|member| member.node).chain(view.registered.keys().copied()))
     }
 
     fn update(&self, view: &View, changed: &ViewChanges, last: &Directory) -> Directory {

@@ -1,5 +1,8 @@
 //! Tests the HTTP API of `hivemind-lite`.
 
+use std::collections::BTreeSet;
+
+use hivemind_api::model::FailedHosts;
 use hivemind_node::http::model::{MemberState, Members, Problems, Services, Status};
 use hivemind_test_support::blocking_http::{get, until};
 use hivemind_test_support::lite::{Hosts, Lite};
@@ -34,5 +37,35 @@ fn voter1_serves_the_api_while_it_runs() {
     hosts.remove("web3.toml");
     until(at, "/api/v1/problems", |list| !has_file_error(list));
     until(at, "/api/v1/services", |services: &Services| services.complete);
+    lite.quit();
+}
+
+#[test]
+fn a_lost_service_is_a_problem_until_its_host_file_is_removed_also_between_two_runs() {
+    let hosts = Hosts::new(&[("web1.toml", WEB), ("db1.toml", &WEB.replace("web", "db").replace("0.1", "0.2"))]);
+    let data = tempfile::tempdir().unwrap();
+    let arguments = ["--hosts", hosts.dir(), "--data-dir", data.path().to_str().unwrap()];
+    let wait_for = |lite: &Lite, expected: &[&str]| {
+        until(lite.http(), "/api/v1/failed", |list: &FailedHosts| list.failed.len() == expected.len());
+        until(lite.http(), "/api/v1/problems", |list: &Problems| {
+            let lost = list.problems.iter().filter(|one| one.problem.message.contains("no healthy instance"));
+            lost.filter_map(|one| one.problem.message.split('`').nth(1)).collect::<BTreeSet<_>>().iter().eq(expected)
+        });
+    };
+    let mut lite = Lite::start(&arguments);
+    until(lite.http(), "/api/v1/services", |list: &Services| list.total == 2);
+    lite.type_and_expect("kill db1", "killed db1");
+    lite.type_and_expect("kill web1", "killed web1");
+    wait_for(&lite, &["db", "web"]);
+    lite.wait_for_output("status", |status| status.contains("`db` has no healthy instance").then_some(()));
+    hosts.remove("db1.toml");
+    wait_for(&lite, &["web"]);
+    lite.quit();
+
+    hosts.remove("web1.toml");
+    hosts.write("db1.toml", &WEB.replace("web", "db"));
+    let lite = Lite::start(&arguments);
+    wait_for(&lite, &[]);
+    until(lite.http(), "/api/v1/services?down=true", |list: &Services| matches!(&list.services[..], [db] if db.served));
     lite.quit();
 }

@@ -10,6 +10,7 @@ mod data_folder;
 mod destructive_commands;
 mod dns_last_valid;
 mod doctor;
+mod down_hosts;
 mod drain;
 mod events;
 mod every_route;

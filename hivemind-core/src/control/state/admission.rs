@@ -151,7 +151,9 @@ impl AdmissionState {
         if let Some(member) = cluster_state.member_by_key(&key) {
             return Err(Refusal::StillMember { node: member.node });
         }
-        let Some(name) = self.enrolled_keys.get(&key).map(|enrolled| enrolled.name.clone()) else { return Ok(None) };
+        // A cluster with open admission has hosts that are not enrolled.
+        let absent = cluster_state.absent_by_key(&key).map(|host| &host.member.name);
+        let Some(name) = self.enrolled_keys.get(&key).map(|enrolled| &enrolled.name).or(absent).cloned() else { return Ok(None) };
         self.revoke_key(key)?;
         Ok(Some(Event::AbsentHostEvicted { key, name }))
     }

@@ -27,6 +27,11 @@ pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Re
 
 impl ReplicatedState {
     pub(super) fn leave(&mut self, node: NodeId, reason: &LeaveReason) -> Decision {
+        if *reason == LeaveReason::Requested
+            && let Some(event) = self.forget_absent_host(node)
+        {
+            return Ok(Some(event));
+        }
         let key = self.cluster_state.require_member(node)?.key;
         if self.cluster_state.raft_members().contains_key(&node) {
             return Err(Refusal::StillVoter { node });
@@ -49,6 +54,17 @@ impl ReplicatedState {
             }
         }
         Ok(Some(Event::Left { node, reason: reason.clone(), listed: self.cluster_state.replacements_in_lists(node, None) }))
+    }
+
+    /// Forgets a host that was removed as failed, and is not enrolled. It may join again, like one that has left.
+    fn forget_absent_host(&mut self, node: NodeId) -> Option<Event> {
+        let host = self.cluster_state.host(node)?;
+        if self.cluster_state.is_member(node) || self.admission.enrolled_keys.get(&host.key).is_some() {
+            return None;
+        }
+        self.admission.forget_key(&host.key);
+        self.voters.forget(&host.key);
+        Some(Event::AbsentHostEvicted { key: host.key, name: host.name.clone() })
     }
 
     /// When a failed member stopped: now, or when it announced a restart from which it did not return, or before the last recovery if it did

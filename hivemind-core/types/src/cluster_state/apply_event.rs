@@ -8,6 +8,7 @@ use thiserror::Error;
 
 use super::{ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, Scope};
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
+use crate::time::Timestamp;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
 use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES};
 use crate::wire::member_info::MemberInfo;
@@ -50,20 +51,21 @@ impl ClusterState {
         }
         let (event, detail) = logged.event_and_detail().map_err(|_| ApplyEventError::Unknown { index: logged.index })?;
         let mut next = self.clone();
-        next.apply_to_state(&event, detail).ok_or(ApplyEventError::Contradiction { index: logged.index })?;
+        next.apply_to_state(&event, detail, logged.time()).ok_or(ApplyEventError::Contradiction { index: logged.index })?;
         next.position.chain = logged.chain_after(&self.position.chain);
         next.position.index = logged.index;
         *self = next;
         Ok(event)
     }
 
-    fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>) -> Option<()> {
+    fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>, time: Timestamp) -> Option<()> {
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
         {
             return self.apply_timing_detail(event, detail);
         }
         self.update_ties(event);
+        self.update_absent_hosts(event, time);
         match event {
             Event::Joined { member, neighborhood, supersedes, listed } => self.member_joined(member, *neighborhood, *supersedes, listed),
             Event::Left { node, reason: _, listed } => self.member_left(*node, listed),

@@ -3,7 +3,8 @@
 //! It contains each member once. The indexes by name and key are rebuilt when it is read, so a sender
 //! cannot make them inconsistent.
 //!
-//! If the state has the feature `credentials-2`, the terms of its credentials follow it. With `timing`, its times and the ties of hosts come last.
+//! Features add parts after it: `credentials-2` the terms of credentials, `timing` the times and the ties of hosts, and `hosts-2` the hosts that
+//! are down.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -12,9 +13,11 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error as _, MapAccess, SeqAccess, Visitor};
+use serde::ser::SerializeTuple as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use thiserror::Error;
 
+use super::absent_hosts::{AbsentHosts, LastConfigs};
 use super::credentials::{CredentialAdditions, CredentialTable};
 use super::deleted_regions::DeletedRegions;
 use super::host_ties::HostTies;
@@ -25,7 +28,7 @@ use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, Pu
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, TIMING};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, TIMING};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -86,19 +89,28 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        let timing = (self.timing, &self.ties);
-        match (self.has_feature(CREDENTIALS_2), self.has_feature(TIMING)) {
-            (true, true) => (encoded, &self.credentials.additions, timing).serialize(serializer),
-            (true, false) => (encoded, &self.credentials.additions).serialize(serializer),
-            (false, true) => (encoded, timing).serialize(serializer),
-            (false, false) => encoded.serialize(serializer),
+        let additions = [CREDENTIALS_2, TIMING, HOSTS_2].into_iter().filter(|feature| self.has_feature(feature)).count();
+        if additions == 0 {
+            return encoded.serialize(serializer);
         }
+        let mut parts = serializer.serialize_tuple(1 + additions)?;
+        parts.serialize_element(&encoded)?;
+        if self.has_feature(CREDENTIALS_2) {
+            parts.serialize_element(&self.credentials.additions)?;
+        }
+        if self.has_feature(TIMING) {
+            parts.serialize_element(&(self.timing, &self.ties))?;
+        }
+        if self.has_feature(HOSTS_2) {
+            parts.serialize_element(&self.absent)?;
+        }
+        parts.end()
     }
 }
 
 impl<'de> Deserialize<'de> for ClusterState {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_struct("EncodedClusterState", &["state", "credential_additions", "timing"], StateVisitor)
+        deserializer.deserialize_struct("EncodedClusterState", &["state", "credential_additions", "timing", "absent_hosts"], StateVisitor)
     }
 }
 
@@ -122,6 +134,9 @@ impl<'de> Visitor<'de> for StateVisitor {
             let (timing, ties) = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(2, &self))?;
             state.timing = timing;
             state.ties = ties;
+        }
+        if state.has_feature(HOSTS_2) {
+            state.absent = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(3, &self))?;
         }
         if let Some(timing) = state.timing {
             timing.check().map_err(A::Error::custom)?;
@@ -241,6 +256,8 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             are_grants_on: encoded.are_grants_on,
             timing: None,
             ties: HostTies::default(),
+            absent: AbsentHosts::default(),
+            last_configs: LastConfigs::default(),
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }
     }

@@ -7,6 +7,7 @@
 //! only knows the ids. A slice depends only on the position and the neighborhood. Any neighbor can therefore provide
 //! the state of a new member.
 
+mod absent_hosts;
 mod apply_event;
 mod chunked_encoding;
 mod credentials;
@@ -25,6 +26,8 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
+pub use self::absent_hosts::AbsentHost;
+use self::absent_hosts::{AbsentHosts, LastConfigs};
 pub use self::apply_event::ApplyEventError;
 pub use self::chunked_encoding::{ClusterStateCursor, put_entries};
 pub use self::credentials::{CredentialTable, KnownCredential, SecretStatus};
@@ -182,6 +185,10 @@ pub struct ClusterState {
     timing: Option<Timing>,
     /// Empty in a slice.
     ties: HostTies,
+    /// Empty in a slice.
+    absent: AbsentHosts,
+    /// Empty outside of a view.
+    pub(crate) last_configs: LastConfigs,
 }
 
 impl ClusterState {
@@ -219,6 +226,8 @@ impl ClusterState {
             are_grants_on: true,
             timing: None,
             ties: HostTies::default(),
+            absent: AbsentHosts::default(),
+            last_configs: LastConfigs::default(),
         };
         cluster_state.add_to_lists(&first);
         cluster_state.insert_member(first).expect("a new cluster has no other names and keys");

@@ -2,6 +2,7 @@
 
 use imbl::OrdMap;
 
+use super::absent_hosts::AbsentHosts;
 use super::host_ties::HostTies;
 use super::{ClusterState, MAX_LISTED_MEMBERS, MemberList, Scope};
 use crate::ids::NodeId;
@@ -28,6 +29,7 @@ impl ClusterState {
             slice.homes = OrdMap::new();
             slice.eligible.clear();
             slice.ties = HostTies::default();
+            slice.absent = AbsentHosts::default();
             let seen = home.members.iter().chain(self.raft_members.keys()).chain(self.listed.values().flatten()).copied();
             let in_regions = self.regions.values().flat_map(RegionInfo::members);
             for member in seen.chain(in_regions).filter_map(|node| self.members.get(&node)) {

@@ -93,7 +93,7 @@ pub struct SyncCompleted {
 pub struct ServicePage<Instance> {
     /// The services of this page.
     pub services: Vec<Instance>,
-    /// Hosts that left the cluster, and the services that they had. Only those that left while this node was running. Missing if there are none.
+    /// Hosts that are down, or left the cluster while this node was running, and the services that they had. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former: Vec<FormerHost>,
     /// The number of services that this node knows, counted once per host and port.
@@ -223,11 +223,14 @@ pub struct ListedInstance {
     /// Whether DNS answers with `host_name` now. Missing if it does not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_in_dns: bool,
+    /// Since when its host is down, in milliseconds since 1970. The other fields are the last known ones. Only in lists with `down=true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub down_since_ms: Option<u64>,
 }
 
 impl From<InstanceDetail> for ListedInstance {
     fn from(detail: InstanceDetail) -> Self {
-        ListedInstance { detail: detail.into(), written_name: None, host_name: None, only_in_dns: false }
+        ListedInstance { detail: detail.into(), written_name: None, host_name: None, only_in_dns: false, down_since_ms: None }
     }
 }
 

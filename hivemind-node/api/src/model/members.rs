@@ -96,7 +96,7 @@ pub struct Members {
     pub next: Option<String>,
 }
 
-/// The hosts that the cluster has removed as failed in the last three days, and that have not returned and were not evicted.
+/// The hosts that the cluster has removed as failed, and that have not returned and were not evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FailedHosts {
     /// The hosts, sorted by name.
@@ -110,6 +110,41 @@ pub struct FailedHost {
     pub name: String,
     /// When it was removed, in milliseconds since 1970.
     pub failed_ms: u64,
+}
+
+/// Like [`FailedHosts`], with what is known about each host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "FailedHosts")]
+#[non_exhaustive]
+pub struct DownHosts {
+    /// The hosts, sorted by name.
+    pub failed: Vec<DownHost>,
+}
+
+impl FromIterator<DownHost> for DownHosts {
+    fn from_iter<I: IntoIterator<Item = DownHost>>(hosts: I) -> Self {
+        DownHosts { failed: hosts.into_iter().collect() }
+    }
+}
+
+/// A host that the cluster has removed as failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "FailedHost")]
+#[non_exhaustive]
+pub struct DownHost {
+    /// Its name, and when it failed.
+    #[serde(flatten)]
+    pub failure: FailedHost,
+    /// Its last addresses and roles. Missing if it failed before the feature `hosts-2` was enabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member: Option<Member>,
+}
+
+impl DownHost {
+    /// The host with these fields.
+    pub fn new(failure: FailedHost, member: Option<Member>) -> Self {
+        DownHost { failure, member }
+    }
 }
 
 /// Neighborhoods, sorted by number.

@@ -64,8 +64,8 @@ pub use host_services::{
 };
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
 pub use members::{
-    FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters,
-    VotingStatus,
+    DownHost, DownHosts, FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter,
+    VoterOverride, Voters, VotingStatus,
 };
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;

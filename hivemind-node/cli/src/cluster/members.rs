@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DrainMemberBody, EvictedToken, FailedHost, Member, MemberRef, MemberState,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DownHost, DrainMemberBody, EvictedToken, Member, MemberRef, MemberState,
     Members, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
@@ -88,12 +88,7 @@ pub struct ListArgs {
 pub(crate) async fn run(client: &ApiClient, subcommand: &MemberSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
         MemberSubcommand::List(args) => list(client, args, printer).await,
-        MemberSubcommand::Show { name } => {
-            let member: Member = client.get(&format!("/api/v1/members/{name}")).await?;
-            let mut row = member_row(&member, printer);
-            row.push(HostVersions::fetch(client, printer).await.of(&member.name));
-            printer.data(&member, |_| table_with_regions(&HEADERS[..9], vec![row]))
-        }
+        MemberSubcommand::Show { name } => show(client, name, printer).await,
         MemberSubcommand::Delete { name, yes } => evict(client, name, true, *yes, printer).await,
         MemberSubcommand::Set { name, roles, regions, no_regions, voter, grants } => {
             let regions = if *no_regions { Some(&[][..]) } else { regions.as_deref() };
@@ -135,7 +130,7 @@ struct Hosts {
     absent: Option<Vec<AdmittedHost>>,
     /// With `--failed`, and for the table.
     #[serde(skip_serializing_if = "Option::is_none")]
-    failed: Option<Vec<FailedHost>>,
+    failed: Option<Vec<DownHost>>,
 }
 
 const HEADERS: [&str; 10] = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN"];
@@ -159,6 +154,36 @@ fn other_row(name: &str, state: String, roles: &[String]) -> Vec<String> {
     vec![name.to_owned(), "-".to_owned(), state, "none".to_owned(), roles_in(roles), regions_in(roles), String::new(), String::new()]
 }
 
+/// The row of a host that has failed. `admitted` is its row in the list of all hosts.
+fn failed_row(host: &DownHost, admitted: Option<Vec<String>>, printer: &Printer) -> Vec<String> {
+    let last = host.member.as_ref().map(|member| member_row(member, printer));
+    let mut row = last.or(admitted).unwrap_or_else(|| other_row(&host.failure.name, String::new(), &[]));
+    row[1] = "-".to_owned();
+    row[2] = printer.failed_state(&format_time(Some(host.failure.failed_ms)));
+    row[2].extend(host.member.as_ref().map(|member| drained(member.drained, member.drain_reason.as_deref())));
+    row
+}
+
+async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
+    let version = HostVersions::fetch(client, printer).await.of(name.as_str());
+    let table = |mut row: Vec<String>| {
+        row.push(version);
+        table_with_regions(&HEADERS[..9], vec![row])
+    };
+    let error = match client.get::<Member>(&format!("/api/v1/members/{name}")).await {
+        Ok(member) => return printer.data(&member, |member| table(member_row(member, printer))),
+        Err(error) => error,
+    };
+    // Scripts take the exit status to mean that the host is a member, so this stays an error.
+    if matches!(error, CliError::Refused(_))
+        && !printer.json
+        && let Some(host) = fetch_failed(client).await?.iter().find(|host| host.failure.name == name.as_str())
+    {
+        printer.data(host, |host| table(failed_row(host, None, printer)))?;
+    }
+    Err(error)
+}
+
 pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
     let members = fetch_members(client).await?;
     let failed = if args.failed || !printer.json { Some(fetch_failed(client).await?) } else { None };
@@ -169,9 +194,9 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
     printer.data(&hosts, |hosts| {
         let mut rows = BTreeMap::new();
         rows.extend(hosts.absent.iter().flatten().map(|host| (&host.name, other_row(&host.name, "absent".to_owned(), &host.roles))));
-        for FailedHost { name, failed_ms } in hosts.failed.iter().flatten() {
-            rows.entry(name).or_insert_with(|| other_row(name, String::new(), &[]))[2] =
-                printer.failed_state(&format_time(Some(*failed_ms)));
+        for host in hosts.failed.iter().flatten() {
+            let admitted = rows.remove(&host.failure.name);
+            rows.insert(&host.failure.name, failed_row(host, admitted, printer));
         }
         rows.extend(hosts.members.members.iter().map(|member| (&member.name, member_row(member, printer))));
         for (name, row) in &mut rows {

@@ -9,13 +9,24 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-pub(crate) async fn problems(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn problems(client: &ApiClient, check: bool, printer: &Printer) -> Result<(), CliError> {
     let problems: Problems = client.get("/api/v1/problems").await?;
     printer.data(&problems, |problems| if problems.problems.is_empty() { String::new() } else { format_problems(&problems.problems) })?;
     if !problems.complete {
         printer.note("problems of other members may be missing: no voter knows all of them. If the voters have just restarted, try again in a minute");
     } else if problems.problems.is_empty() {
         printer.note("no problems");
+    }
+    if check { verdict(&problems) } else { Ok(()) }
+}
+
+/// An empty list is good news only if it is complete.
+fn verdict(problems: &Problems) -> Result<(), CliError> {
+    if !problems.problems.is_empty() {
+        return Err(CliError::AlreadyReported);
+    }
+    if !problems.complete {
+        return Err(CliError::NoAnswer("cannot tell whether the cluster has problems".to_owned()));
     }
     Ok(())
 }
@@ -50,6 +61,12 @@ fn format_problems(problems: &[MemberProblem]) -> String {
 mod tests {
     use super::*;
     use hivemind_api::model::Problem;
+
+    #[test]
+    fn a_check_passes_only_with_a_complete_list() {
+        let status = |complete| verdict(&Problems { problems: Vec::new(), complete }).map_err(|error| error.exit_status());
+        assert_eq!([status(true), status(false)], [Ok(()), Err(3)]);
+    }
 
     #[test]
     fn a_problem_that_several_members_report_has_one_row() {

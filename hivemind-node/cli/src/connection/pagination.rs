@@ -1,7 +1,7 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHosts, Configs, DescribedHosts, FailedHost, FailedHosts, KeyPage, ListedInstance, Members, ServicePage, Services, SessionList,
+    AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage, ListedInstance, Members, ServicePage, Services, SessionList,
 };
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
@@ -73,9 +73,17 @@ pub(crate) async fn fetch_described(client: &ApiClient) -> Result<DescribedHosts
 }
 
 /// Fetches the hosts that were removed as failed. Older nodes do not know them.
-pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<FailedHost>, CliError> {
-    match client.get::<FailedHosts>("/api/v1/failed").await {
+pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<DownHost>, CliError> {
+    match client.get::<DownHosts>("/api/v1/failed").await {
         Err(CliError::Refused(_)) => Ok(Vec::new()),
         hosts => Ok(hosts?.failed),
+    }
+}
+
+/// Fetches all instances, with those of the hosts that are down. Older nodes do not know these.
+pub(crate) async fn fetch_services_with_down(client: &ApiClient) -> Result<ServiceDetails, CliError> {
+    match fetch_all(client, "/api/v1/services?down=true").await {
+        Err(CliError::Refused(_)) => fetch_all(client, "/api/v1/services").await,
+        services => services,
     }
 }

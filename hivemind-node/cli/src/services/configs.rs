@@ -1,14 +1,14 @@
 //! `hivemind configs` and `hivemind services`: what hosts publish.
 
 use clap::Args;
-use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, ListedInstance, Registration, SectionContent};
+use hivemind_api::model::{Config, ConfigDetail, Configs, DownHost, ListedInstance, Registration, SectionContent};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_sections::catalog::names;
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
+use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed, fetch_services_with_down};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
@@ -28,7 +28,15 @@ pub(crate) async fn list_configs(client: &ApiClient, printer: &Printer) -> Resul
 
 /// Shows the sections of one host.
 pub(crate) async fn show_config(client: &ApiClient, host: &NodeName, printer: &Printer) -> Result<(), CliError> {
-    let config: ConfigDetail = client.get(&format!("/api/v1/configs/{host}")).await?;
+    let path = format!("/api/v1/configs/{host}");
+    let config: ConfigDetail = match client.get(&path).await {
+        Err(error @ CliError::Refused(_)) if !printer.json => {
+            let last = client.get(&format!("{path}?down=true")).await.map_err(|_| error)?;
+            printer.note(&format!("{host} is down; this is its last config"));
+            last
+        }
+        config => config?,
+    };
     printer.data(&config, |config| {
         let section = |SectionContent { kind, json, base64 }: &SectionContent| {
             let json = json.as_ref().and_then(|json| serde_json::to_string_pretty(json).ok());
@@ -43,7 +51,7 @@ pub(crate) async fn show_config(client: &ApiClient, host: &NodeName, printer: &P
 pub struct ServicesArgs {
     /// Only the instances of this service. Exit status 1 if it has none
     pub name: Option<String>,
-    /// With --json, add the list `failed` of hosts that have failed. The table always has their services
+    /// With --json, add the hosts that have failed as `failed`, and their instances as `down`. The table always has these
     #[arg(long)]
     pub failed: bool,
 }
@@ -53,13 +61,18 @@ pub struct ServicesArgs {
 struct ServiceList {
     #[serde(flatten)]
     services: ServiceDetails,
-    /// With `--failed`, and for the table. `former` has their services.
+    /// With `--failed`, and for the table.
     #[serde(skip_serializing_if = "Option::is_none")]
-    failed: Option<Vec<FailedHost>>,
+    failed: Option<Vec<DownHost>>,
+    /// The last instances of the hosts that are down.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    down: Option<Vec<ListedInstance>>,
 }
 
 pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
-    let mut services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
+    let shows_failures = args.failed || !printer.json;
+    let mut services = if shows_failures { fetch_services_with_down(client).await? } else { fetch_all(client, "/api/v1/services").await? };
+    services.total -= services.total.min(services.services.iter().filter(|listed| listed.down_since_ms.is_some()).count() as u64);
     if let Some(name) = &args.name {
         services.services.retain(|listed| names::selects(name, listed.written_name()));
         services.former.retain_mut(|host| {
@@ -70,13 +83,15 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
             return Err(CliError::Refused(format!("no host publishes the service `{name}`; `hivemind services` lists all")));
         }
     }
-    let failed = match (args.failed || !printer.json, services.former.is_empty()) {
+    let failed = match (shows_failures, services.former.is_empty()) {
         (true, false) => Some(fetch_failed(client).await?),
         (is_wanted, _) => is_wanted.then(Vec::new),
     };
-    let list = ServiceList { services, failed };
-    printer.data(&list, |ServiceList { services, failed }| {
-        let has_registered = services.services.iter().any(|listed| origin(listed).is_some());
+    let down = shows_failures.then(|| services.services.extract_if(.., |listed| listed.down_since_ms.is_some()).collect());
+    let list = ServiceList { services, failed, down };
+    printer.data(&list, |ServiceList { services, failed, down }| {
+        let instances = || services.services.iter().chain(down.iter().flatten());
+        let has_registered = instances().any(|listed| origin(listed).is_some());
         let row = |listed: &ListedInstance| {
             let service = &listed.detail.instance;
             let port = service.port.to_string();
@@ -89,10 +104,14 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
                 false => "no",
             };
             let tags: Vec<String> = listed.all_tags().iter().filter_map(|tag| names::dns_part(tag)).collect();
+            let state = match listed.down_since_ms {
+                Some(since) => printer.failed_state(&format_time(Some(since))),
+                None => printer.state(service.state),
+            };
             let columns = [
                 service.name.clone(),
                 service.host.clone(),
-                printer.state(service.state),
+                state,
                 listed.shown_addresses(),
                 port,
                 tags.join(","),
@@ -101,10 +120,10 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
             ];
             columns.into_iter().chain(registered).collect()
         };
-        let mut rows: Vec<Vec<String>> = services.services.iter().map(row).collect();
-        for (host, failed) in
-            services.former.iter().filter_map(|host| Some((host, failed.iter().flatten().find(|one| one.name == host.host)?)))
-        {
+        let mut rows: Vec<Vec<String>> = instances().map(row).collect();
+        // Without the feature `hosts-2`, only the names of the services are known.
+        for DownHost { failure: failed, .. } in failed.iter().flatten().filter(|host| host.member.is_none()) {
+            let Some(host) = services.former.iter().find(|host| host.host == failed.name) else { continue };
             let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
             let row = |service: &String| [service, &host.host, &state, "", "", "", "unknown", "no", ""].map(str::to_owned);
             rows.extend(host.services.iter().map(|service| row(service)[..8 + usize::from(has_registered)].to_vec()));

@@ -128,7 +128,8 @@ impl RegisteredServices {
             return Vec::new();
         }
         let members = view.cluster_state.members();
-        if self.cluster_state.as_ref().is_none_or(|known| !known.members().ptr_eq(members)) {
+        let absent = view.cluster_state.absent_by_id();
+        if self.cluster_state.as_ref().is_none_or(|known| !known.members().ptr_eq(members) || !known.absent_by_id().ptr_eq(absent)) {
             self.cluster_state = Some(view.cluster_state.clone());
             let addresses = |member: &Arc<MemberInfo>| member.addresses.clone().into_iter().map(|address| address.ip().to_canonical());
             let by_address = members.iter().flat_map(|(&node, member)| addresses(member).map(move |address| (address, node)));
@@ -157,10 +158,10 @@ impl RegisteredServices {
         self.has_new_problems |= self.faults.get(key) != former_fault.as_ref();
     }
 
-    /// The host that each instance belongs to. `None`: it is not a member now.
+    /// The host that each instance belongs to. `None`: it is neither a member nor down.
     fn hosts_of(&self, entry: &EntryInstances, view: &View) -> impl Iterator<Item = Option<NodeId>> {
         entry.instances.iter().map(|(target, _)| match target {
-            Target::Origin(name) | Target::Member(name) => view.member_by_name(name).map(|member| member.node),
+            Target::Origin(name) | Target::Member(name) => view.cluster_state.host_by_name(name).map(|member| member.node),
             Target::HostName(name) => Some(outside_id(name.as_bytes())),
             Target::Address(address) => Some(self.by_address.get(address).copied().unwrap_or_else(|| outside_host(*address))),
         })

@@ -11,7 +11,7 @@ use hivemind_services::history::Cursor;
 
 use super::text::{QueryText, because};
 use crate::api_error::ApiError;
-use crate::parameter::Rule::{Choices, DefaultText, MaxLength, Number, Pattern};
+use crate::parameter::Rule::{Choices, DefaultText, Flag, MaxLength, Number, Pattern};
 use crate::parameter::{Parameter, REVISION_PATTERN, STREAM_PATTERN};
 use crate::read_start::{START_FORMS, Start, longest_number, parse_revision};
 
@@ -79,6 +79,12 @@ pub(crate) const LIMIT: Field<usize> = Field {
     parameter: Parameter::in_query("limit", "The maximum number of items in the page.", &[Number { max: MAX_PAGE, default: MAX_PAGE }]),
     parse: |text| positive_number(text, MAX_PAGE).map(usize::from),
     default: || usize::from(MAX_PAGE),
+};
+
+pub(crate) const DOWN: Field<bool> = Field {
+    parameter: Parameter::in_query("down", "Include what the hosts that are down have published last.", &[Flag]),
+    parse: |text| choice(text, [("false", false), ("true", true)]),
+    default: || false,
 };
 
 pub(crate) const PORT: Field<u16> = Field {

@@ -98,10 +98,10 @@ pub(super) async fn change(
     (action, reason): (Action, Option<Label>),
     keep_token: bool,
 ) -> Result<Option<Response>, ApiError> {
-    let Some(found) = known_hosts(request, view).await.ok().and_then(|hosts| hosts.into_iter().find(|host| host.info.name == *name)) else {
-        return Ok(None);
-    };
-    let key = found.key;
+    let Ok(admitted) = known_hosts(request, view).await else { return Ok(None) };
+    // A cluster with open admission has hosts that are not enrolled.
+    let down = view.cluster_state.absent_hosts().get(name).filter(|_| action == Action::Evict).map(|host| host.member.key);
+    let Some(key) = admitted.iter().find(|host| host.info.name == *name).map(|host| host.key).or(down) else { return Ok(None) };
     let command = match action {
         Action::Evict => ControlOperation::RevokeEnrollment { key },
         Action::Drain => ControlOperation::SetDrained { key, is_drained: true, reason },

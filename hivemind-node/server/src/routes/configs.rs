@@ -21,12 +21,13 @@ use crate::api_error::ApiError;
 use crate::event_stream::{self, Closed, EventStreamWriter};
 use crate::handler::WithQuery;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
+use crate::query::route_query;
 use crate::request_context::RequestContext;
 use crate::response;
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").expert(Expert::KnowsConfigs).handled(&WithQuery(|request, query| Box::pin(configs(request, query)))),
-    Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).expert(Expert::KnowsConfigs).handled_by(|request| Box::pin(config(request))),
+    Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).expert(Expert::KnowsConfigs).handled(&WithQuery(|request, query| Box::pin(config(request, query)))),
 ];
 
 async fn configs(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
@@ -49,12 +50,21 @@ async fn configs(request: &RequestContext, query: &ListQuery) -> Result<Response
     request.respond(&view, &body)
 }
 
-async fn config(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct ConfigQuery {
+        down: bool = DOWN,
+    }
+}
+
+async fn config(request: &RequestContext, query: &ConfigQuery) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
-    let stored = view.cluster_state.member_by_name(&name).and_then(|member| Some((member, view.configs.get(&member.node)?)));
+    let config_of = |node: NodeId| view.configs.get(&node).or_else(|| view.last_configs().get(&node).filter(|_| query.down));
+    let stored = view.cluster_state.host_by_name(&name).and_then(|member| Some((member, config_of(member.node)?)));
     let Some((member, config)) = stored else {
-        let detail = if has_all_configs(&view) {
+        let detail = if !query.down && view.cluster_state.absent_hosts().contains_key(&name) {
+            format!("the host `{name}` is down; `down=true` asks for its last config")
+        } else if has_all_configs(&view) {
             format!("the host `{name}` does not exist or publishes nothing")
         } else {
             format!("this node has no config of the host `{name}`, but it does not have all configs; ask a node with the role `observer`")

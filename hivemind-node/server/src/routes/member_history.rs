@@ -25,7 +25,8 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
     let member = member.or_else(|| view.cluster_state.members().values().find(|member| member.node.to_string() == name_or_id));
     let name = member.map_or(name_or_id, |member| member.name.as_str());
     let history = request.app.history.of_member(name);
-    if member.is_none() && history.is_none() {
+    let is_down = NodeName::new(name).is_ok_and(|name| view.cluster_state.absent_hosts().contains_key(&name));
+    if member.is_none() && history.is_none() && !is_down {
         let shown: String = name_or_id.chars().take(63).collect();
         let hint = if view.cluster_state.is_full() {
             "`hivemind members` lists all names"

@@ -1,7 +1,9 @@
 //! Returns members and neighborhoods, and streams the changes of members.
 
+use std::collections::BTreeMap;
+
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, FailedHosts, Member, Members, Neighborhood, Neighborhoods};
+use hivemind_api::model::{ApiErrorKind, DownHost, DownHosts, FailedHost, Member, Members, Neighborhood, Neighborhoods};
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
@@ -20,7 +22,7 @@ use crate::request_context::RequestContext;
 pub(super) const MEMBER_NAME: Parameter =
     Parameter::in_path("name", "The name of a member.", &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")]);
 
-/// A host is listed as failed for this time, in milliseconds.
+/// A host that failed before the feature `hosts-2` was enabled is listed for this time, in milliseconds.
 const FAILED_MS: u64 = 3 * 24 * 3_600_000;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -34,10 +36,10 @@ pub(super) const ROUTES: &[Route] = &[
         .problems(LOOKUP_PROBLEMS)
         .expert(Expert::KnowsMembers)
         .handled_by(|request| Box::pin(member(request))),
-    Operation::read::<FailedHosts>(
+    Operation::read::<DownHosts>(
         "/api/v1/failed",
         "listFailedHosts",
-        "The hosts that have failed in the last three days, and have not returned",
+        "The hosts that have failed, and have neither returned nor been deleted",
     )
     .expert(Expert::KnowsMembers)
     .handled_by(|request| Box::pin(failed(request))),
@@ -72,16 +74,26 @@ async fn member(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, now) = (request.view()?, request.app.handle.wall_time());
-    let mut failed = request.app.history.failed_hosts(Timestamp(now.0.saturating_sub(FAILED_MS)));
-    // The history can be behind the view.
-    failed.retain(|host| NodeName::new(&host.name).is_ok_and(|name| view.cluster_state.member_by_name(&name).is_none()));
-    request.respond(&view, &FailedHosts { failed })
+    let view = request.view()?;
+    let earliest = Timestamp(request.app.handle.wall_time().0.saturating_sub(FAILED_MS));
+    let mut hosts = BTreeMap::new();
+    for failure in request.app.history.failed_hosts(earliest) {
+        hosts.extend(NodeName::new(&failure.name).map(|name| (name, DownHost::new(failure, None))));
+    }
+    for (name, absent) in view.cluster_state.absent_hosts() {
+        let failure = FailedHost { name: name.to_string(), failed_ms: absent.since.0 };
+        hosts.insert(name.clone(), DownHost::new(failure, Some(member_json(&view, &absent.member))));
+    }
+    // A voter that is down stays in the list of members. Besides, the history can be behind the view.
+    hosts.retain(|name, _| view.member_by_name(name).is_none());
+    request.respond(&view, &hosts.into_values().collect::<DownHosts>())
 }
 
 /// The error for a member that this node does not know.
 pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
-    let detail = if view.cluster_state.is_full() {
+    let detail = if view.cluster_state.absent_hosts().contains_key(name) {
+        format!("there is no member `{name}`, because that host is down; see `hivemind history {name}`")
+    } else if view.cluster_state.is_full() {
         format!("there is no member `{name}`; `hivemind members --all` also lists the hosts that are not running")
     } else {
         format!(

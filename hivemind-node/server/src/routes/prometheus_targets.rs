@@ -1,4 +1,4 @@
-//! Lists for the service discovery of Prometheus (`http_sd_configs`).
+//! Lists for the service discovery of Prometheus (`http_sd_configs`). A host that is down stays a target, so that alerts on `up` fire.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ async fn service_targets(request: &RequestContext) -> Result<Response, ApiError>
     if !has_all_configs(&view) {
         return Err(incomplete("services"));
     }
-    let targets = request.catalog()?.listed.into_iter().filter_map(|(_, listed)| service_target(&listed));
+    let targets = request.catalog()?.with_down.into_iter().filter_map(|(_, listed)| service_target(&listed));
     request.respond(&view, &targets.collect::<Vec<_>>())
 }
 
@@ -84,7 +84,8 @@ async fn member_targets(request: &RequestContext, query: &MemberTargetsQuery) ->
     }
     let port = query.port;
     let targets: BTreeMap<String, PrometheusTargets> = view
-        .members()
+        .cluster_state
+        .hosts()
         .filter_map(|member| {
             let labels = [
                 ("__meta_hivemind_member", member.name.to_string()),

@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use hivemind_api::model::{
     self, InstanceDetail, InstanceIdentity, ListedInstance, ReportBody, ReportedStatus, ServiceInstance, ServiceStatus,
@@ -25,6 +26,18 @@ pub(super) struct Candidate {
 pub(super) fn of_host(view: &View, node: NodeId) -> Vec<Candidate> {
     let Some(host) = CatalogHost::of(view, node) else { return Vec::new() };
     host.instances().map(|instance| candidate(view, node, &host, instance)).collect()
+}
+
+/// The last instances of a host by their keys, if it is down.
+pub(super) fn of_down_host(view: &View, node: NodeId) -> Vec<(String, Arc<ListedInstance>)> {
+    let Some(host) = CatalogHost::last_known(view, node) else { return Vec::new() };
+    let convert = |instance| {
+        let Candidate { key, mut listed, .. } = candidate(view, node, &host, instance);
+        listed.down_since_ms = view.cluster_state.absent_by_id().get(&node).map(|absent| absent.since.0);
+        Arc::make_mut(&mut listed.detail).reason = listed.reason();
+        (key, Arc::new(listed))
+    };
+    host.instances().map(convert).collect()
 }
 
 fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstance<'_>) -> Candidate {
@@ -71,14 +84,14 @@ fn report_json(health: &Health) -> ReportBody {
 
 /// The status, and why it is drained or what the health check has found.
 fn status(view: &View, node: NodeId, instance: &CatalogInstance<'_>, readiness: Option<Readiness>) -> (ServiceStatus, String) {
-    if let Some(host) = view.member(node).filter(|host| host.is_drained) {
+    if let Some(host) = view.cluster_state.host(node).filter(|host| host.is_drained) {
         return (ServiceStatus::Maintenance, host.drain_reason.as_ref().map(ToString::to_string).unwrap_or_default());
     }
     if let Some(reason) = &instance.entry.drain {
         return (ServiceStatus::Draining, hivemind_sections::limits::short_line(reason));
     }
     let status = match instance.health.as_ref().map(|health| health.status) {
-        _ if readiness == Some(Readiness::Down) => ServiceStatus::Unknown,
+        _ if readiness == Some(Readiness::Down) || view.cluster_state.absent_by_id().contains_key(&node) => ServiceStatus::Unknown,
         None => ServiceStatus::Unchecked,
         Some(HealthStatus::Passing) => ServiceStatus::Passing,
         Some(HealthStatus::Warning) => ServiceStatus::Warning,

@@ -17,7 +17,7 @@ pub fn voting_status(status: VotingStatus) -> model::VotingStatus {
 
 /// The state of a member in this view.
 pub fn state(view: &View, node: NodeId) -> MemberState {
-    if view.cluster_state.is_awaited(node) {
+    if view.cluster_state.is_awaited(node) || view.cluster_state.absent_by_id().contains_key(&node) {
         MemberState::Unreachable
     } else if view.cluster_state.restarting_until(node).is_some() {
         MemberState::Restarting

@@ -3,6 +3,7 @@
 //! A new view converts only the hosts that have changed, once for all readers. Two versions share their memory, so their differences are
 //! found quickly.
 
+mod health;
 mod instances;
 mod members;
 
@@ -17,6 +18,7 @@ use hivemind_sections::catalog::{CatalogHost, Readiness};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
+pub use self::health::{ServiceHealth, service_health};
 pub use self::members::{member_json, state, voting_status};
 
 /// The lists of one view. Cheap to clone.
@@ -28,6 +30,8 @@ pub struct Catalog {
     pub members: OrdMap<String, Arc<Member>>,
     /// The instances, by a key that begins with `SERVICE/HOST/`.
     pub listed: OrdMap<String, Arc<ListedInstance>>,
+    /// The same, with the last instances of the hosts that are down. People and monitoring read this list.
+    pub with_down: OrdMap<String, Arc<ListedInstance>>,
     /// The part of each instance that 0.1.1 has released, by the same key. It shares its memory with `listed`.
     pub instances: OrdMap<String, Arc<InstanceDetail>>,
     /// The readiness of each instance, and whether it has an IP address, by the same key.
@@ -61,9 +65,21 @@ impl SharedCatalog {
 }
 
 impl Catalog {
+    /// The health of each service, by its name. Complete if [`has_all_configs`] is true.
+    pub fn service_health(&self) -> BTreeMap<String, ServiceHealth> {
+        service_health(self.with_down.values().map(Arc::as_ref))
+    }
+
     fn new(view: Arc<View>) -> Self {
-        let nodes = view.members().map(|member| member.node).chain(CatalogHost::ids(&view)).collect();
-        let catalog = Catalog { view, members: OrdMap::new(), listed: OrdMap::new(), instances: OrdMap::new(), readiness: OrdMap::new() };
+        let nodes = view.cluster_state.hosts().map(|member| member.node).chain(CatalogHost::ids(&view)).collect();
+        let catalog = Catalog {
+            view,
+            members: OrdMap::new(),
+            listed: OrdMap::new(),
+            with_down: OrdMap::new(),
+            instances: OrdMap::new(),
+            readiness: OrdMap::new(),
+        };
         catalog.with_hosts(&nodes, BTreeSet::new())
     }
 
@@ -71,8 +87,12 @@ impl Catalog {
         let (nodes, mut services) = (changed_nodes(&self.view, &view), BTreeSet::new());
         for &node in &nodes {
             self.view.member(node).and_then(|member| self.members.remove(member.name.as_str()));
+            for (key, _) in instances::of_down_host(&self.view, node) {
+                self.with_down.remove(&key);
+            }
             for former in instances::of_host(&self.view, node) {
                 self.listed.remove(&former.key);
+                self.with_down.remove(&former.key);
                 self.instances.remove(&former.key);
                 self.readiness.remove(&former.key);
                 services.insert(former.listed.detail.instance.name.clone());
@@ -86,6 +106,7 @@ impl Catalog {
         let mut added = BTreeMap::new();
         for &node in nodes {
             self.members.extend(self.view.member(node).map(|member| (member.name.to_string(), Arc::new(member_json(&self.view, member)))));
+            self.with_down.extend(instances::of_down_host(&self.view, node));
             for candidate in instances::of_host(&self.view, node) {
                 services.insert(candidate.listed.detail.instance.name.clone());
                 self.readiness.insert(candidate.key.clone(), (candidate.readiness, candidate.listed.host_name.is_none()));
@@ -113,7 +134,12 @@ impl Catalog {
             Arc::make_mut(&mut listed.detail).instance.served = is_served;
             Arc::make_mut(&mut listed.detail).reason = listed.reason();
             self.instances.insert(key.clone(), Arc::clone(&listed.detail));
-            self.listed.insert(key.clone(), Arc::new(listed));
+            let listed = Arc::new(listed);
+            // A voter that is down stays a member, so both lists have its entries of the registry.
+            if self.with_down.get(key).is_none_or(|known| known.down_since_ms.is_none()) {
+                self.with_down.insert(key.clone(), Arc::clone(&listed));
+            }
+            self.listed.insert(key.clone(), listed);
         }
     }
 }
@@ -146,6 +172,7 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
     let (before, after) = (&old.cluster_state, &new.cluster_state);
     let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs).chain(keys(&old.registered, &new.registered)).collect();
     nodes.extend(keys(before.members(), after.members()).chain(keys(before.raft_members(), after.raft_members())));
+    nodes.extend(keys(before.absent_by_id(), after.absent_by_id()).chain(keys(old.last_configs(), new.last_configs())));
     for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
         nodes.extend(neighborhood.iter().flat_map(|neighborhood| neighborhood.members.iter()));
     }

@@ -33,7 +33,8 @@ pub(super) fn peers(request: &Request<'_>) -> Reply {
 }
 
 fn member(request: &Request<'_>, view: &View, node: NodeId) -> Option<Value> {
-    let (member, datacenter) = (view.member(node)?, request.datacenter);
+    let member = view.cluster_state.host(node)?;
+    let datacenter = request.datacenter;
     let (ip, port) = member.addresses.first().map(|address| (address.ip().to_string(), address.port())).unwrap_or_default();
     let name = if request.has("wan") { format!("{}.{datacenter}", member.name) } else { member.name.to_string() };
     let role = if view.cluster_state.is_voter(node) { "consul" } else { "node" };
@@ -44,7 +45,8 @@ fn member(request: &Request<'_>, view: &View, node: NodeId) -> Option<Value> {
 pub(super) async fn members(request: &Request<'_>) -> Reply {
     request.complete_directory().await?;
     let view = request.readable_view()?;
-    let nodes = view.members().map(|member| member.node).filter(|node| !request.has("wan") || view.cluster_state.is_voter(*node));
+    let nodes =
+        view.cluster_state.hosts().map(|member| member.node).filter(|node| !request.has("wan") || view.cluster_state.is_voter(*node));
     Ok(json(&nodes.filter_map(|node| member(request, &view, node)).collect::<Vec<_>>()))
 }
 

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::view::{Availability, View};
+use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 
 use super::entry::ServiceEntry;
@@ -99,13 +101,32 @@ impl CatalogHost {
 
     /// A host of a view. `None` if nothing is known about it.
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
-        let section = view.configs.get(&node).and_then(|signed| signed.config.section(&HostServices::kind()));
         if !view.configs.contains_key(&node) && !view.registered.contains_key(&node) {
             return None;
         }
+        Self::with_config(view.configs.get(&node), |services| Self::with_published(view, node, services))
+    }
+
+    /// A host that is down, with its last addresses and services. Clients get none of its instances. `None` if it is not down.
+    pub fn last_known(view: &View, node: NodeId) -> Option<Self> {
+        let member = &view.cluster_state.absent_by_id().get(&node)?.member;
+        let config = view.last_configs().get(&node);
+        let mut addresses = published_addresses(config);
+        if addresses.is_empty() && view.registered.contains_key(&node) {
+            addresses = peer_addresses(member);
+        }
+        Self::with_config(config, |mut services| {
+            services.add_from_registry(RegistryHost::of(view, node).unwrap_or_default().entries);
+            Some(CatalogHost { readiness: None, ..Self::new(member.name.clone(), addresses, services) })
+        })
+    }
+
+    /// Builds a host from the services in a config, or without them if they are not valid.
+    fn with_config(config: Option<&Arc<SignedConfig>>, build: impl FnOnce(HostServices) -> Option<Self>) -> Option<Self> {
+        let section = config.and_then(|signed| signed.config.section(&HostServices::kind()));
         match section.map(|section| HostServices::decode(&section.body)).transpose() {
-            Ok(services) => Self::with_published(view, node, services.unwrap_or_default()),
-            Err(error) => Some(CatalogHost { error: Some(error), ..Self::with_published(view, node, HostServices::default())? }),
+            Ok(services) => build(services.unwrap_or_default()),
+            Err(error) => Some(CatalogHost { error: Some(error), ..build(HostServices::default())? }),
         }
     }
 
@@ -122,11 +143,10 @@ impl CatalogHost {
 
     fn of_member(view: &View, member: &MemberInfo, services: HostServices) -> Self {
         let node = member.node;
-        let mut addresses = view.configs.get(&node).and_then(|signed| HostSection::of(&signed.config)).unwrap_or_default().addresses;
+        let mut addresses = published_addresses(view.configs.get(&node));
         // A member without the role `host` can have entries in the registry too.
         if addresses.is_empty() && view.registered.contains_key(&node) && !view.cluster_state.has_failed(node) {
-            let mut seen = BTreeSet::new();
-            addresses = member.addresses.iter().map(|peer| peer.ip()).filter(|ip| !ip.is_unspecified() && seen.insert(*ip)).collect();
+            addresses = peer_addresses(member);
         }
         CatalogHost { readiness: Readiness::of_host(view.availability(node)), ..Self::new(member.name.clone(), addresses, services) }
     }
@@ -135,7 +155,7 @@ impl CatalogHost {
         let name = match address {
             Some(address) => name_of_address(address),
             None if node.is_outside() => NodeName::new(&super::names::label(&format!("outside-{node}"))).ok()?,
-            // The member has just left.
+            // The host is down, or has just left.
             None => return None,
         };
         Some(CatalogHost { is_outside: true, ..Self::new(name, Vec::from_iter(address), HostServices::default()) })
@@ -170,6 +190,15 @@ impl CatalogHost {
             CatalogInstance { entry, id, addresses, host_name, health, readiness }
         })
     }
+}
+
+fn published_addresses(config: Option<&Arc<SignedConfig>>) -> Vec<IpAddr> {
+    config.and_then(|signed| HostSection::of(&signed.config)).unwrap_or_default().addresses
+}
+
+fn peer_addresses(member: &MemberInfo) -> Vec<IpAddr> {
+    let mut seen = BTreeSet::new();
+    member.addresses.iter().map(|peer| peer.ip()).filter(|ip| !ip.is_unspecified() && seen.insert(*ip)).collect()
 }
 
 /// The name of a host outside the cluster: `0a000001` for 10.0.0.1.
