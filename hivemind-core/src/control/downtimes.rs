@@ -1,15 +1,16 @@
-//! Measures how long hosts have been down, and so decides when their sessions end and their votes move.
+//! Measures how long hosts have been down, and so decides when their sessions end, their votes move, and ephemeral ones are forgotten.
 //!
 //! Only a working leader can take a host back. So each leader starts at zero, uses its monotonic clock, and does not count its own pauses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::state::ReplicatedState;
 use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::settings::Settings;
-use crate::time::Time;
+use crate::time::{Time, Timestamp};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::timing::Timing;
 
@@ -20,14 +21,19 @@ const MAX_STEP: Duration = Duration::from_secs(1);
 pub(super) struct Downtimes {
     /// For how long each host has been down or restarting, by its last id.
     hosts: BTreeMap<NodeId, Duration>,
+    /// For how long each ephemeral host has not been a member, by the number of its absence.
+    absences: BTreeMap<u64, Duration>,
     updated_at: Time,
 }
 
 impl Downtimes {
     /// Adds the time since the last call. `suspects` are the members with credible failure reports.
-    pub(super) fn update(&mut self, state: &ClusterState, suspects: &BTreeSet<NodeId>, now: Time) {
+    pub(super) fn update(&mut self, replicated: &ReplicatedState, suspects: &BTreeSet<NodeId>, now: Time) {
         let step = now.since(self.updated_at).min(MAX_STEP);
         self.updated_at = now;
+        let length = |absence: &u64| self.absences.get(absence).map_or(Duration::ZERO, |length| *length + step);
+        self.absences = replicated.admission.ephemeral.absences.values().map(|absence| (*absence, length(absence))).collect();
+        let state = &replicated.cluster_state;
         // Between the end of an overdue restart and the removal, only the reports show that the host is still silent.
         self.hosts
             .retain(|node, _| state.restarting().contains_key(node) || state.down_hosts().contains_key(node) || suspects.contains(node));
@@ -59,6 +65,16 @@ impl Downtimes {
         let limit = if settings.has_bug(InjectedBug::TiesEndAtOnce) { Duration::ZERO } else { timing.time_down(timing.release_after) };
         let (&node, &down_since) = state.down_hosts().iter().find(|(node, _)| self.has_reached(**node, limit))?;
         Some(ControlOperation::ReleaseTies { node, down_since })
+    }
+
+    /// The operation that forgets an ephemeral host, if one has been down for the time that its token names.
+    pub(super) fn due_forgetting(&self, state: &ReplicatedState, settings: &Settings, now: Timestamp) -> Option<ControlOperation> {
+        let ephemeral = &state.admission.ephemeral;
+        ephemeral.absences.iter().find_map(|(&key, &absence)| {
+            let is_due = self.absences.get(&absence)? >= ephemeral.hosts.get(&key)? || settings.has_bug(InjectedBug::ForgottenTooEarly);
+            let may_forget = is_due && state.admission.released_host(&key, &state.cluster_state, now).is_some();
+            may_forget.then_some(ControlOperation::ForgetHost { key, absence })
+        })
     }
 
     fn has_reached(&self, node: NodeId, limit: Duration) -> bool {

@@ -266,7 +266,7 @@ impl Leader {
         self.yield_if_always_late(group, ctx);
         let failed: BTreeSet<NodeId> = review.failed.iter().map(|member| member.suspect).collect();
         if let Some(state) = group.state() {
-            self.downtimes.update(&state.cluster_state, &self.failure_reports.suspects(state), ctx.now.time);
+            self.downtimes.update(state, &self.failure_reports.suspects(state), ctx.now.time);
         }
         let has_changed_voters = self.change_voters(&failed, group, ctx);
         let has_changed_regions = self.change_regions(&failed, group, ctx);

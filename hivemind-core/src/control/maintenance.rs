@@ -1,4 +1,5 @@
 //! Proposes to compact the event log, to end restarts that took too long, and to end expired credentials and the ties of hosts that stay down.
+//! It also forgets ephemeral hosts.
 
 use super::ControlGroup;
 use super::downtimes::Downtimes;
@@ -14,6 +15,7 @@ pub(super) struct Maintenance {
     overdue_restart: Option<ProposalId>,
     expired_credential: Option<ProposalId>,
     released_ties: Option<ProposalId>,
+    forgotten_host: Option<ProposalId>,
 }
 
 impl Maintenance {
@@ -29,6 +31,7 @@ impl Maintenance {
             (&mut self.overdue_restart, expire_restart(group, ctx)),
             (&mut self.expired_credential, expire_credential(group, ctx)),
             (&mut self.released_ties, group.state().and_then(|state| downtimes.due_release(&state.cluster_state, ctx.settings))),
+            (&mut self.forgotten_host, group.state().and_then(|state| downtimes.due_forgetting(state, ctx.settings, group.log_time(ctx)))),
         ];
         let mut due = Vec::new();
         for (proposed, command) in tasks {

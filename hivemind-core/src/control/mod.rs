@@ -421,7 +421,7 @@ impl ControlPlane {
     }
 
     /// The names of the enrolled hosts that have not been members for some time. Without enrollment, the cluster does not know which hosts
-    /// belong to it.
+    /// belong to it. Ephemeral hosts are left out, because they need no operator.
     pub(crate) fn absent_hosts<'a>(&'a self, members: &'a ClusterState, now: Now) -> impl Iterator<Item = &'a NodeName> {
         let time = self.group.log_time_at(now).0;
         let state = self.group.state().filter(|state| state.admission.policy() == AdmissionPolicy::Enrolled);
@@ -431,7 +431,8 @@ impl ControlPlane {
             while present.next_if(|member| member < key).is_some() {}
             present.peek() != Some(key) && time.saturating_sub(info.last_seen.0) >= ABSENT_AFTER_MS
         };
-        entries.filter(is_absent).map(|(_, info)| &info.name)
+        let is_lasting = move |key: &PublicKey| state.is_some_and(|state| !state.admission.ephemeral.has_host(key));
+        entries.filter(is_absent).filter(move |(key, _)| is_lasting(key)).map(|(_, info)| &info.name)
     }
 
     /// The name and permissions of an enrolled key.

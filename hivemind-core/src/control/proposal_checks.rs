@@ -23,7 +23,7 @@ pub(super) fn refusal(proposal: &Proposal<ControlOperation>, group: &ControlGrou
     validate(command, ctx)
         .err()
         .or_else(|| group.state()?.cluster_state.require_feature(command.required_feature()).err())
-        .or_else(|| admission_refusal(command, group))
+        .or_else(|| admission_refusal(command, group, ctx))
         .or_else(|| size_refusal(command, group, ctx))
         .or_else(|| (!is_allowed).then_some(Refusal::NotAVoter))
         .or_else(|| hold_refusal(command, group, ctx))
@@ -40,12 +40,12 @@ fn hold_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<
 
 /// Refuses joins, enrollments and updates of members that would be refused when applied. Any node can send them, and they must not
 /// fill the log. Returns `None` if the leader has not applied all committed entries.
-fn admission_refusal(command: &ControlOperation, group: &ControlGroup) -> Option<Refusal> {
+fn admission_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
     let state = group.state().filter(|_| group.is_established() && group.has_applied_all())?;
     if let ControlOperation::Join(join) = command {
         state.check_join_allowed(&join.request).err()
     } else if let ControlOperation::Enroll(signed) = command {
-        state.admission.usable_token(&signed.enrollment, &state.cluster_state, state.log_time).err()
+        state.admission.check_enrollment(&signed.enrollment, &state.cluster_state, group.log_time(ctx)).err()
     } else if let ControlOperation::UpdateMember { node, roles, voter_eligible, .. } = command {
         state.check_update_allowed(*node, roles, *voter_eligible).err()
     } else {

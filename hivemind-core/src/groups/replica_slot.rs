@@ -158,7 +158,11 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let obsolete = group.take_obsolete_files();
         self.outputs.extend((!obsolete.is_empty()).then_some(ReplicaOutput::ObsoleteFiles(obsolete)));
         self.damage = group.state().and_then(|state| state.region()?.damage(name));
-        let silence = if self.repairs.waits_for_voters() { ". Some voters do not answer: start them, or evict them" } else { "" };
+        let silence = if self.repairs.waits_for_voters() {
+            ". Some voters do not answer: start them, or remove them with `hivemind member delete NAME`"
+        } else {
+            ""
+        };
         let of_repair = || Some(format!("{}{silence}", self.damage.as_ref()?.problem.as_ref()?));
         let of_transfer = |error| {
             format!("this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room")

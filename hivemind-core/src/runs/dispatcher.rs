@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use imbl::OrdSet;
 
+use super::departures::{Departures, VacatedNames, end_of_gone_target};
 use super::relay::{report_digest, step_digest};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
@@ -49,12 +50,28 @@ pub(crate) struct VoterView<'a> {
     pub(crate) unreachable: &'a OrdSet<NodeId>,
     /// The leader of the region.
     pub(crate) leader: NodeId,
+    /// `None` on a learner that waits for the state of the control plane.
+    pub(crate) vacated: Option<VacatedNames<'a>>,
 }
 
 impl VoterView<'_> {
     /// The id of a host, if it is a member that has neither stopped nor failed.
     pub(super) fn running_member(&self, host: &NodeName) -> Option<NodeId> {
         self.cluster_state.member_by_name(host).map(|member| member.node).filter(|node| self.is_running(*node))
+    }
+
+    fn is_vacated(&self, host: &NodeName) -> bool {
+        self.vacated.is_some_and(|vacated| vacated.names.contains_key(host))
+    }
+
+    fn last_departure(&self) -> Option<u64> {
+        self.vacated?.names.values().max().copied()
+    }
+
+    /// Whether a member is so new that this voter may not know yet that its name was vacated.
+    fn is_too_new(&self, node: NodeId) -> bool {
+        let known = self.vacated.map(|vacated| vacated.index);
+        self.cluster_state.member(node).is_some_and(|member| Some(member.first_joined) > known)
     }
 
     fn is_running(&self, node: NodeId) -> bool {
@@ -99,8 +116,9 @@ pub(crate) struct Dispatcher {
     /// The most advanced report of each target that waits for a proposal.
     reports: BTreeMap<(RunId, NodeName), RunReport>,
     is_proposing: bool,
-    /// The versions of the runs and of the cluster state, and the leader, as of the last change.
-    known: Option<(u64, Index, NodeId)>,
+    departures: Departures,
+    /// The versions of the runs, of the cluster state and of the vacated names, and the leader, as of the last change.
+    known: Option<(u64, Index, Option<Index>, NodeId)>,
     /// When the next round is due, and the earliest time for it.
     next_round: Option<Time>,
     pause_until: Time,
@@ -109,8 +127,12 @@ pub(crate) struct Dispatcher {
 impl Dispatcher {
     /// Schedules a round if something has changed.
     pub(crate) fn observe(&mut self, view: VoterView<'_>, ctx: &mut Context<'_>) {
-        let current = Some((view.runs.version(), view.cluster_state.position().index, view.leader));
-        if std::mem::replace(&mut self.known, current) != current && (view.runs.open_runs().next().is_some() || !self.trees.is_empty()) {
+        let current =
+            Some((view.runs.version(), view.cluster_state.position().index, view.vacated.map(|vacated| vacated.index), view.leader));
+        if std::mem::replace(&mut self.known, current) == current {
+            return;
+        }
+        if view.runs.open_runs().next().is_some() || !self.trees.is_empty() || view.last_departure().is_some() {
             self.schedule(ctx.now.time, ctx);
         }
     }
@@ -118,6 +140,7 @@ impl Dispatcher {
     /// This node is not a voter with a leader now. The next [`Dispatcher::observe`] continues.
     pub(crate) fn pause(&mut self) {
         (self.known, self.next_round) = (None, None);
+        self.departures = Departures::Idle;
     }
 
     fn schedule(&mut self, at: Time, ctx: &mut Context<'_>) {
@@ -147,12 +170,23 @@ impl Dispatcher {
     }
 
     /// The last proposal has an outcome. If it failed, the repeated steps fetch the reports again.
-    pub(crate) fn handle_outcome(&mut self, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_outcome(&mut self, is_committed: bool, ctx: &mut Context<'_>) {
         self.is_proposing = false;
-        if !self.reports.is_empty() {
+        self.departures = match self.departures {
+            Departures::Proposed(last) if is_committed => Departures::Committed(last),
+            _ => Departures::Idle,
+        };
+        if !self.reports.is_empty() || self.departures != Departures::Idle {
             self.pause_until = ctx.now.time;
             self.schedule(ctx.now.time, ctx);
         }
+    }
+
+    /// The departure up to which no run is open any more. Call this after [`Dispatcher::handle_timer`], and tell the control plane.
+    pub(crate) fn take_settled_departure(&mut self) -> Option<u64> {
+        let Departures::Settled(last) = self.departures else { return None };
+        self.departures = Departures::Idle;
+        Some(last)
     }
 
     /// Sends the steps that are due. Returns a command to propose. [`Dispatcher::handle_outcome`] must follow that.
@@ -162,6 +196,7 @@ impl Dispatcher {
         let former = std::mem::take(&mut self.attempts);
         self.trees.retain(|id, _| view.runs.run(*id).is_some_and(|run| !run.summary().has_ended()));
         let (mut revoked, mut busy, mut open_targets) = (Vec::new(), BTreeSet::new(), 0);
+        let mut has_gone_targets = false;
         for run in view.runs.open_runs() {
             let (summary, spec) = (run.summary(), run.summary().spec());
             let is_revoked = view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
@@ -174,6 +209,14 @@ impl Dispatcher {
             let (mut free_slots, mut due) = (run.free_slots(), BTreeMap::new());
             for (host, state) in run.open_targets() {
                 open_targets += 1;
+                if view.is_vacated(host) && !ctx.settings.has_bug(InjectedBug::InheritedRuns) {
+                    has_gone_targets = true;
+                    if view.leader == ctx.node {
+                        let report = RunReport { id: summary.id, nonce: summary.signed.request.nonce, progress: end_of_gone_target(state) };
+                        self.reports.entry((summary.id, host.clone())).or_insert(report);
+                    }
+                    continue;
+                }
                 let Some(node) = view.running_member(host).filter(|node| !gives_up || view.is_reachable(*node)) else {
                     if gives_up {
                         let progress =
@@ -183,6 +226,9 @@ impl Dispatcher {
                     }
                     continue;
                 };
+                if view.is_too_new(node) {
+                    continue;
+                }
                 let is_next = busy.insert((&spec.method, &spec.domain, node));
                 let step = match state {
                     TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() => Step::Offer,
@@ -221,9 +267,24 @@ impl Dispatcher {
         if let Some(next) = next_attempt.or((!revoked.is_empty() || !self.reports.is_empty()).then(|| now + RETRY_DELAY)) {
             self.schedule(next, ctx);
         }
-        if self.is_proposing || (self.reports.is_empty() && revoked.is_empty()) {
+        let last_departure = view.last_departure().filter(|_| view.leader == ctx.node);
+        // The removal of a mark is not an event, and a proposal can fail.
+        if has_gone_targets || last_departure.is_some() {
+            self.schedule(now + RETRY_DELAY, ctx);
+        }
+        if let Departures::Committed(last) = self.departures
+            && !has_gone_targets
+        {
+            self.departures = Departures::Settled(last);
+            if last_departure > Some(last) || !self.reports.is_empty() {
+                self.schedule(now, ctx);
+            }
             return None;
         }
+        if self.is_proposing || (self.reports.is_empty() && revoked.is_empty() && last_departure.is_none()) {
+            return None;
+        }
+        self.departures = last_departure.map_or(Departures::Idle, Departures::Proposed);
         self.is_proposing = true;
         let reports = std::iter::from_fn(|| self.reports.pop_first()).take(MAX_BATCH).map(|((_, host), report)| (host, report)).collect();
         Some(RunCommand::Update { reports, revoked })

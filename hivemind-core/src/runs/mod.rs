@@ -15,11 +15,13 @@
 //! | module | runs on | job |
 //! |---|---|---|
 //! | `dispatcher` | voters | sends steps until the targets have ended, and proposes their reports in batches |
+//! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
 //! | `questions` | all members | asks voters for the admitted hosts, and through them for output |
 //! | `executor` | outside the machine | decides on a host what starts. The package runs it in a service of its own |
 
 mod allow_list;
+mod departures;
 mod dispatcher;
 mod executor;
 mod journal;
@@ -29,6 +31,7 @@ mod relay;
 mod tests;
 
 pub use allow_list::{AllowRule, AllowRuleError, allowed_keys};
+pub(crate) use departures::VacatedNames;
 pub(crate) use dispatcher::{Dispatcher, VoterView};
 pub use executor::{Executor, ExecutorOutput};
 pub use journal::{DamagedJournal, Journal};

@@ -3,7 +3,7 @@
 //! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
 //! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
 
-/// A bug. S1 to S14, L1 and L2 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S15, L1 and L2 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -83,4 +83,8 @@ pub enum InjectedBug {
     FilesOfSnapshotRemoved,
     /// L6: a node sends the body of a request again after a fixed time, although its connection works.
     BodySentAgain,
+    /// S15: an ephemeral host is forgotten as soon as its sessions end, whatever time its token names.
+    ForgottenTooEarly,
+    /// S15: the runs of an ephemeral host that is gone wait for the next host with its name.
+    InheritedRuns,
 }

@@ -346,8 +346,10 @@ Example:
         #[arg(long)]
         yes: bool,
     },
-    /// Remove a host, and revoke its key and the join token that admitted it
-    #[command(after_help = "Example:\n  hivemind evict web1")]
+    /// Lock a stolen host out: revoke its key and the join token that admitted it
+    #[command(
+        after_help = "Example:\n  hivemind evict web1\n\nTo replace a host and keep its join token, use `hivemind member delete NAME`."
+    )]
     Evict {
         /// Member, or admitted host, to evict
         #[arg(value_parser = NodeName::new)]

@@ -5,6 +5,7 @@
 mod address_watch;
 mod args;
 mod data_folder_check;
+mod ephemeral;
 mod error;
 pub mod joining;
 mod legacy;
@@ -40,11 +41,12 @@ pub use log::LogHandle;
 use protocol_runtime::ProtocolRuntime;
 pub use roles::ROLES;
 pub use sd_notify::ServiceNotifier;
-use signals::{SignalRequest, Signals};
+use signals::{SignalRequest, Signals, StopSignal};
 
 use crate::legacy::serves_former_names;
 use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
 use crate::settings_reload::RunningSettings;
+use hivemind_runtime::enroll::has_certificate;
 use hivemind_runtime::{Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
 use hivemind_server::{HttpLimits, HttpListener, HttpSettings, SettingsRequest, web_hook_settings};
 use hivemind_services::syslog::Syslog;
@@ -130,11 +132,13 @@ async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, si
         () = wait_for_stop(signals, notifier) => return Ok(NodeEnd::Stopped),
     };
     log.set_level(prepared.settings.log.level);
-    let settings = prepared.settings.clone();
+    let mut settings = prepared.settings.clone();
+    let refused_votes = ephemeral::remove_votes(&mut settings);
     let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System { resource: "threads", source })?;
     let node = node_builder(&settings).protocol_runtime(protocol.handle()).start().await?;
     let unkept = prepared.keep_found().err().map(|error| format!("{error}; the next start looks for the name and the addresses again"));
     node.handle().set_problems_of("name and addresses", ProblemKind::Storage, unkept);
+    node.handle().set_problems_of("votes", ProblemKind::NotAdmitted, refused_votes);
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
     let metrics = [log.metrics(), syslog.metrics()];
     let metrics = MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
@@ -152,20 +156,23 @@ async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, si
     let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, config, node.handle());
     let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
     let mut has_moved = false;
-    let stop_reason = tokio::select! {
-        () = daemon.handle_signals(signals, &mut requested, node.handle()) => None,
-        reason = node.handle().stopped() => Some(reason),
+    let end = tokio::select! {
+        signal = daemon.handle_signals(signals, &mut requested, node.handle()) => Ok(signal),
+        reason = node.handle().stopped() => Err(reason),
         // No restart is announced, because the cluster would keep the old address in its answers meanwhile.
         () = address_change => {
             has_moved = true;
-            Some(StopReason::Requested)
+            Err(StopReason::Requested)
         }
     };
     drop(requested);
-    if !has_moved {
+    let is_forgotten = node.is_ephemeral() && end.as_ref().is_err_and(ephemeral::is_forgotten);
+    if !has_moved && !is_forgotten {
         daemon.notifier.send("STOPPING=1");
     }
-    if stop_reason.is_none() {
+    if node.is_ephemeral() && end == Ok(StopSignal::Terminate) {
+        node.leave_for_shutdown().await;
+    } else if end.is_ok() {
         daemon.announce_restart(node.handle()).await;
         node.transfer_leadership().await;
     }
@@ -177,13 +184,18 @@ async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, si
     if timeout(STOP_TIMEOUT, stop_all).await.is_err() {
         tracing::warn!("a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk");
     }
-    match stop_reason {
+    match end {
         _ if has_moved => Ok(NodeEnd::StartsAgain),
-        None | Some(StopReason::Requested) => {
+        Ok(_) | Err(StopReason::Requested) => {
             tracing::info!("stopped");
             Ok(NodeEnd::Stopped)
         }
-        Some(reason) => Err(reason.into()),
+        // With its old certificate, the host would be refused again at once.
+        Err(_) if is_forgotten && !has_certificate(&settings.data_dir) => {
+            tracing::info!("the cluster has forgotten this ephemeral host, which needs its join token again");
+            Ok(NodeEnd::StartsAgain)
+        }
+        Err(reason) => Err(reason.into()),
     }
 }
 
@@ -194,7 +206,7 @@ async fn wait_for_stop(signals: &mut Signals, notifier: &ServiceNotifier) {
     let mut is_late = false;
     loop {
         tokio::select! {
-            request = signals.next() => if matches!(request, SignalRequest::Stop) { return },
+            request = signals.next() => if matches!(request, SignalRequest::Stop(_)) { return },
             () = watchdog_timer.tick() => notifier.send("WATCHDOG=1"),
             () = &mut late, if !is_late => {
                 is_late = true;
@@ -246,7 +258,12 @@ struct Daemon<'a> {
 
 impl Daemon<'_> {
     /// Handles signals, notifications and log reports. Returns when a signal requests a stop.
-    async fn handle_signals(&mut self, signals: &mut Signals, requests: &mut mpsc::Receiver<SettingsRequest>, handle: &NodeHandle) {
+    async fn handle_signals(
+        &mut self,
+        signals: &mut Signals,
+        requests: &mut mpsc::Receiver<SettingsRequest>,
+        handle: &NodeHandle,
+    ) -> StopSignal {
         let member = async {
             match handle.wait_for_status(|status| status.machine.phase == Phase::Member).await {
                 Some(status) => status,
@@ -264,7 +281,7 @@ impl Daemon<'_> {
             tokio::select! {
                 () = &mut log_reports => {}
                 request = signals.next() => match request {
-                    SignalRequest::Stop => return,
+                    SignalRequest::Stop(signal) => return signal,
                     SignalRequest::Reload => drop(self.reload(is_ready, handle)),
                 },
                 // The client may have left.

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use hivemind_core::printable::Printable;
 use hivemind_core::role::SettingValue;
-use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate};
+use hivemind_core::wire::command::Refusal;
+use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate, is_ephemeral};
 use tokio::time::{Instant, sleep};
 
 use crate::error::DaemonError;
@@ -20,6 +21,8 @@ use crate::settings_file::{Assignment, EffectiveSettings, NodeSettings, SERVICE_
 const INTERVAL: Duration = Duration::from_millis(500);
 /// A token that the cluster has refused is tried again after this time. An operator may have freed the name meanwhile.
 const REFUSAL_DELAY: Duration = Duration::from_secs(30);
+/// The same for an ephemeral host that waits for a name or a use of its token. The cluster frees both by itself.
+const VACANCY_DELAY: Duration = Duration::from_secs(3);
 
 /// The result of one attempt.
 enum Attempt {
@@ -34,7 +37,7 @@ struct Refused {
     /// The cluster may accept another name, or other roles.
     settings: NodeSettings,
     reason: String,
-    at: Instant,
+    retry_at: Instant,
 }
 
 /// Returns when the node can start with the settings. Cancel safe.
@@ -62,7 +65,10 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
     let identity = hivemind_storage::read_identity(data_dir);
     // A crash may have come between the certificate and the options. A repeated join does not use the token up.
     let is_admitted = has_certificate(data_dir) && loaded.is_kept();
-    if !has_token || is_admitted || !matches!(identity, Ok(None | Some((None, _)))) {
+    // An ephemeral host loses its certificate when it leaves or is forgotten.
+    let is_returning = is_ephemeral(data_dir) && !has_certificate(data_dir);
+    let may_enroll = is_returning || matches!(identity, Ok(None | Some((None, _))));
+    if !has_token || is_admitted || !may_enroll {
         // Leaves the folder as it is, so that `hivemind init` accepts it.
         if matches!(identity, Ok(None)) && !has_certificate(data_dir) {
             return Err(DaemonError::NotJoined);
@@ -74,7 +80,7 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
         Err(error) => return Ok(Attempt::Waiting(error.to_string())),
     };
     let is_unchanged = |refused: &Refused| refused.token == token.line() && refused.settings == loaded.settings;
-    if let Some(refused) = refused.as_ref().filter(|refused| is_unchanged(refused) && refused.at.elapsed() < REFUSAL_DELAY) {
+    if let Some(refused) = refused.as_ref().filter(|refused| is_unchanged(refused) && Instant::now() < refused.retry_at) {
         return Ok(Attempt::Waiting(refused.reason.clone()));
     }
     let contacts = Contacts::resolve(token.clone(), &loaded.settings.seeds).await;
@@ -102,8 +108,17 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
         Ok(_) => {}
         Err(EnrollError::Storage(error)) => return Err(hivemind_runtime::NodeStartError::from(error).into()),
         Err(error @ (EnrollError::Refused(_) | EnrollError::OtherCa { .. })) => {
-            let reason = format!("{}: {}. The daemon reads the file again when it changes", token_file.display(), Printable(&error));
-            *refused = Some(Refused { token: token.line(), settings: loaded.settings.clone(), reason: reason.clone(), at: Instant::now() });
+            let vacancy = awaited_vacancy(&token, &error);
+            let delay = if vacancy.is_some() { VACANCY_DELAY } else { REFUSAL_DELAY };
+            let reason = vacancy.unwrap_or_else(|| {
+                format!("{}: {}. The daemon reads the file again when it changes", token_file.display(), Printable(&error))
+            });
+            *refused = Some(Refused {
+                token: token.line(),
+                settings: loaded.settings.clone(),
+                reason: reason.clone(),
+                retry_at: Instant::now() + delay,
+            });
             return Ok(Attempt::Waiting(reason));
         }
         Err(error) => return Ok(Attempt::Waiting(with_unresolved(format!("{}: {}", token_file.display(), Printable(&error)), &contacts))),
@@ -143,4 +158,16 @@ fn default_options(sources: &SettingsSources, settings: &NodeSettings) -> Vec<As
 /// Adds the seeds without an address to the reason for waiting, because they may be its cause.
 fn with_unresolved(reason: String, contacts: &Contacts) -> String {
     if contacts.unresolved.is_empty() { reason } else { format!("{}; {reason}", contacts.unresolved.join("; ")) }
+}
+
+/// What an ephemeral host waits for, if the cluster may admit it later without an operator.
+fn awaited_vacancy(token: &JoinToken, error: &EnrollError) -> Option<String> {
+    match error {
+        _ if !token.is_ephemeral() => None,
+        EnrollError::Refused(Refusal::NameInUse { name, .. }) => {
+            Some(format!("another host has the name {name}; this one gets it if that host is ephemeral and stays down"))
+        }
+        EnrollError::Refused(Refusal::TokenUsedUp) => Some("the join token has all the hosts that it admits at a time".to_owned()),
+        _ => None,
+    }
 }

@@ -100,7 +100,8 @@ impl EndDate {
                  `hivemind credential list` shows the host"
             )),
             Kind::JoinToken if is_lasting && !has_ended => Some(format!(
-                "the join token {name:?} {ends}; create another one if hosts still need it, and run `hivemind token delete {id}`"
+                "the join token {name:?} {ends}; if hosts still need it, give them a new one from `hivemind token create`. This problem ends \
+                 when the token {id} expires or is deleted"
             )),
             Kind::Credential | Kind::FormerSecret | Kind::JoinToken => None,
             Kind::CertificateAuthority => Some(format!("the certificate authority {ends}; run `hivemind ca rotate`")),
@@ -139,7 +140,9 @@ pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<
         }
         Kind::JoinToken => {
             let tokens = timeout(READ_TIMEOUT, app.handle.tokens()).await.ok()??;
-            for info in tokens.iter().filter(|info| info.token.uses > 0 && info.token.expires > now) {
+            // An ephemeral token gets its uses back.
+            let ephemeral = timeout(READ_TIMEOUT, app.handle.query(|machine| machine.queries().ephemeral_tokens())).await.ok()?.ok()??;
+            for info in tokens.iter().filter(|info| (info.token.uses > 0 || ephemeral.contains_key(&info.id)) && info.token.expires > now) {
                 let token = &info.token;
                 let period = Period::new(token.created, Duration::from_millis(token.expires.0.saturating_sub(token.created.0)));
                 ends.push(EndDate { id: format!("{:.12}", info.id.to_string()), name: token.label.to_string(), period, last_use: None });

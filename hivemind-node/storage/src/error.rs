@@ -123,7 +123,7 @@ impl OpenError {
         let repair = format!(
             "find '{0}/' -mindepth 1 -maxdepth 1 ! -name '.*' ! -name lost+found -exec mv -t \"$(mktemp -d '{0}/.aside-XXXX')\" {{}} + \
              (sets the content of the data folder aside; then join with a new token. Do this only while a majority of voters is \
-             healthy. Evict the old member first if the node is to keep its name)",
+             healthy. First run `hivemind member delete NAME` if the node is to keep its name)",
             folder.display()
         );
         OpenError::Damaged { file: file.to_path_buf(), why: why.into(), repair }

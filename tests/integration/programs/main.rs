@@ -12,6 +12,7 @@ mod dns_last_valid;
 mod doctor;
 mod down_hosts;
 mod drain;
+mod ephemeral_hosts;
 mod events;
 mod every_route;
 mod existing_settings;

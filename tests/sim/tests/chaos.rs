@@ -134,6 +134,12 @@ fn a_short_pause_changes_nothing_and_a_long_one_ends_sessions_and_moves_votes() 
 }
 
 #[test]
+fn ephemeral_hosts_follow_each_other_and_inherit_no_runs() {
+    assert_clean(&run_seeds(Scenario::Ephemeral, 0..3));
+    assert_clean(&run_seeds_with_faults(Scenario::Ephemeral, 3..6));
+}
+
+#[test]
 fn a_region_continues_without_a_restart_when_its_logs_work_again() {
     let results = run_seeds(Scenario::FailingLogs, 0..12);
     assert_clean(&results);

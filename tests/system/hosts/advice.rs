@@ -217,3 +217,13 @@ fn every_recommended_command_is_in_the_script() {
     let missing: Vec<&String> = commands.iter().filter(|arguments| !is_run(arguments)).collect();
     assert!(missing.is_empty(), "add these commands to advice.txt: {missing:#?}");
 }
+
+/// An eviction revokes the join token, which a whole fleet may share.
+#[test]
+fn only_the_page_about_security_and_its_own_help_recommend_an_eviction() {
+    let mut files = Vec::new();
+    texts(&repository(), &mut files);
+    files.retain(|file| recommended_in(file).iter().any(|command| command.trim_start().starts_with("evict")));
+    files.sort();
+    assert_eq!(files, ["docs/reference/security.md", "hivemind-node/cli/src/args.rs"].map(|path| repository().join(path)));
+}

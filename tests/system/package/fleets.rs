@@ -48,4 +48,22 @@ fn hosts_with_the_same_files_join_by_themselves_and_nothing_warns() {
         machine.wait_for_output("setpriv --reuid nobody --regid nogroup --groups hivemind hivemind members", "eu2");
         assert_eq!(machine.run("setpriv --reuid nobody --regid nogroup --clear-groups hivemind members").status, 3);
     }
+    assert_only_a_stop_ends_an_ephemeral_membership(first, host);
+}
+
+fn assert_only_a_stop_ends_an_ephemeral_membership(voter: &Sandbox, host: &Sandbox) {
+    host.sh("systemctl stop hivemind; rm -r /var/lib/hivemind");
+    voter.sh("hivemind member delete eu4");
+    let token = voter.sh("hivemind token create --ephemeral");
+    host.sh(&format!("echo {} > /etc/hivemind/join-token; systemctl start hivemind", token.trim()));
+    host.wait_for_output("hivemind members", "eu4");
+    let show_id = "hivemind member show eu4 --json | jq -e .id";
+    voter.wait_for_output(show_id, "");
+    let id = voter.sh(show_id);
+    // An upgrade of the package does this.
+    host.sh("systemctl try-restart hivemind");
+    host.wait_for_output("systemctl show hivemind --property StatusText", "Member");
+    assert_eq!(voter.sh(show_id), id);
+    host.sh("systemctl stop hivemind");
+    voter.wait_for_output("hivemind members --all --json | jq -c .ephemeral", "[]");
 }

@@ -109,7 +109,7 @@ impl RegionState {
         }
         Err(RegionError::about_lost(format!(
             "not every voter has answered whether it has the lost records of {name}, so a salvage must wait; start the voters that are down, or \
-             evict them"
+             remove them with `hivemind member delete NAME`"
         )))
     }
 

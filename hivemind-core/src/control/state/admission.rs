@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Decision;
 use super::enrolled_keys::EnrolledKeys;
+use super::ephemeral::EphemeralHosts;
 use super::join::validate_roles;
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeName, PublicKey, SectionKind};
@@ -16,6 +17,7 @@ use crate::wire::access::{
     AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS, NodePermissions, SignedEnrollment, Token,
 };
 use crate::wire::command::{Refusal, check_token};
+use crate::wire::ephemeral::{check_ephemeral_token, refuse_votes};
 use crate::wire::event::Event;
 use crate::wire::grants::Grants;
 use crate::wire::imbl_serde;
@@ -39,6 +41,21 @@ pub(crate) struct AdmissionState {
     /// Each with the reason, if the operator gave one.
     #[serde(with = "imbl_serde::map")]
     pub(crate) drained_keys: OrdMap<PublicKey, Option<Label>>,
+    /// A snapshot has this at its end, because the released layout has no room for it.
+    #[serde(skip)]
+    pub(crate) ephemeral: EphemeralHosts,
+}
+
+/// The fields of an operation that creates a join token.
+#[derive(Clone, Copy)]
+pub(super) struct NewToken<'a> {
+    pub(super) id: PublicKey,
+    pub(super) label: &'a Label,
+    pub(super) permissions: &'a NodePermissions,
+    pub(super) ttl: Duration,
+    pub(super) uses: u32,
+    /// `None` unless the token is ephemeral.
+    pub(super) forget_after: Option<Duration>,
 }
 
 impl AdmissionState {
@@ -48,7 +65,14 @@ impl AdmissionState {
         let (name, permissions) = (first.name.clone(), NodePermissions::default());
         let info = EnrollmentInfo { name, permissions, token: None, first_joined: Some(first.joined), last_seen: Timestamp::default() };
         enrolled_keys.insert(first.key, info);
-        AdmissionState { policy, tokens: OrdMap::new(), enrolled_keys, revoked_keys: OrdSet::new(), drained_keys: OrdMap::new() }
+        AdmissionState {
+            policy,
+            tokens: OrdMap::new(),
+            enrolled_keys,
+            revoked_keys: OrdSet::new(),
+            drained_keys: OrdMap::new(),
+            ephemeral: EphemeralHosts::default(),
+        }
     }
 
     pub(in crate::control) fn policy(&self) -> AdmissionPolicy {
@@ -57,23 +81,22 @@ impl AdmissionState {
 
     pub(super) fn remove_expired_tokens(&mut self, now: Timestamp) {
         self.tokens = std::mem::take(&mut self.tokens).into_iter().filter(|(_, token)| token.expires > now).collect();
+        let ephemeral = std::mem::take(&mut self.ephemeral.tokens);
+        self.ephemeral.tokens = ephemeral.into_iter().filter(|(id, _)| self.tokens.contains_key(id)).collect();
     }
 
-    pub(super) fn create_token(
-        &mut self,
-        id: PublicKey,
-        label: &Label,
-        permissions: &NodePermissions,
-        ttl: Duration,
-        uses: u32,
-        now: Timestamp,
-    ) -> Decision {
+    pub(super) fn create_token(&mut self, new: NewToken<'_>, now: Timestamp) -> Decision {
+        let NewToken { id, label, permissions, ttl, uses, forget_after } = new;
+        let is_same_kind = self.ephemeral.tokens.get(&id) == forget_after.as_ref();
         match self.tokens.get(&id) {
-            Some(known) if known.label == *label && known.permissions == *permissions => return Ok(None),
+            Some(known) if known.label == *label && known.permissions == *permissions && is_same_kind => return Ok(None),
             Some(_) => return invalid("a different join token with this key exists; create a new one".into()),
             None => {}
         }
         check_token(permissions, ttl, uses)?;
+        if let Some(forget_after) = forget_after {
+            check_ephemeral_token(permissions, forget_after)?;
+        }
         if self.tokens.values().filter(|token| token.expires > now).count() >= MAX_TOKENS {
             return invalid(format!("there are already {MAX_TOKENS} join tokens; revoke some first"));
         }
@@ -81,6 +104,9 @@ impl AdmissionState {
         let expires = Timestamp(now.0.saturating_add(ttl_ms));
         self.remove_expired_tokens(now);
         self.tokens.insert(id, Token { label: label.clone(), permissions: permissions.clone(), created: now, expires, uses });
+        if let Some(forget_after) = forget_after {
+            self.ephemeral.tokens.insert(id, forget_after);
+        }
         Ok(None)
     }
 
@@ -97,29 +123,42 @@ impl AdmissionState {
     pub(super) fn enroll(&mut self, signed: &SignedEnrollment, cluster_state: &ClusterState, now: Timestamp, keys: &dyn Keys) -> Decision {
         validate_enrollment(signed, keys)?;
         let request = &signed.enrollment;
-        let Some(token) = self.usable_token(request, cluster_state, now)? else { return Ok(None) };
-        check_permissions(&token.permissions, &request.roles, request.voter)?;
-        let member = || cluster_state.member_by_name(&request.name).map(|member| member.key);
-        let owner = self.enrolled_keys.owner(&request.name).or_else(member);
-        if let Some(owner) = owner.filter(|owner| *owner != request.key) {
-            return Err(Refusal::NameInUse { name: request.name.clone(), owner });
-        }
-        if self.enrolled_keys.get(&request.key).is_none() && self.enrolled_keys.len() >= cluster_state.max_enrolled() {
-            return invalid(format!("{} keys are already enrolled; revoke some first", self.enrolled_keys.len()));
-        }
-        let mut token = token.clone();
-        token.uses -= u32::from(self.uses_up_token(request));
+        let Some(token) = self.check_enrollment(request, cluster_state, now)? else { return Ok(None) };
         let permissions = requested_permissions(&token.permissions, request);
-        self.tokens.insert(request.token, token);
+        let replaced = self.other_owner(request, cluster_state);
+        if let Some(owner) = &replaced {
+            self.forget_key(owner);
+        }
+        if self.uses_up_token(request) {
+            self.use_token(request, cluster_state);
+        }
         let first_joined = self.enrolled_keys.get(&request.key).and_then(|known| known.first_joined);
         let info = EnrollmentInfo { name: request.name.clone(), permissions, token: Some(request.token), first_joined, last_seen: now };
         self.enrolled_keys.insert(request.key, info);
         self.remove_expired_tokens(now);
-        Ok(None)
+        Ok(replaced.map(|key| Event::AbsentHostEvicted { key, name: request.name.clone() }))
+    }
+
+    /// Counts a use of the request's token. The host is ephemeral from now on if, and only if, this token is.
+    fn use_token(&mut self, request: &Enrollment, cluster_state: &ClusterState) {
+        self.return_use(&request.key);
+        self.tokens.get_mut(&request.token).expect("the enrollment was checked").uses -= 1;
+        if let Some(&forget_after) = self.ephemeral.tokens.get(&request.token) {
+            self.ephemeral.hosts.insert(request.key, forget_after);
+            if cluster_state.member_by_key(&request.key).is_none() {
+                self.ephemeral.begin_absence(request.key);
+            }
+        }
+    }
+
+    /// The key of another host that has the requested name.
+    fn other_owner(&self, request: &Enrollment, cluster_state: &ClusterState) -> Option<PublicKey> {
+        let member = || cluster_state.member_by_name(&request.name).map(|member| member.key);
+        self.enrolled_keys.owner(&request.name).or_else(member).filter(|owner| *owner != request.key)
     }
 
     /// The join token with which a key may enroll. `None` if it is already enrolled as requested.
-    pub(in crate::control) fn usable_token(
+    pub(in crate::control) fn check_enrollment(
         &self,
         request: &Enrollment,
         cluster_state: &ClusterState,
@@ -138,7 +177,29 @@ impl AdmissionState {
         if token.expires <= now {
             return Err(Refusal::TokenExpired);
         }
-        if self.uses_up_token(request) && token.uses == 0 { Err(Refusal::TokenUsedUp) } else { Ok(Some(token)) }
+        let is_ephemeral = self.ephemeral.tokens.contains_key(&request.token);
+        let owner = self.other_owner(request, cluster_state);
+        // A host that takes over a name gets the use of its predecessor.
+        let needs_use = self.uses_up_token(request) && !(is_ephemeral && owner.is_some());
+        if needs_use && token.uses == 0 {
+            return Err(Refusal::TokenUsedUp);
+        }
+        if is_ephemeral {
+            refuse_votes(request.voter, request.roles.iter().map(|role| &role.name))?;
+            // The member may have a vote.
+            if cluster_state.member_by_key(&request.key).is_some() && !self.ephemeral.has_host(&request.key) {
+                return invalid("a member cannot become ephemeral; first run `hivemind leave` on it".into());
+            }
+        }
+        check_permissions(&token.permissions, &request.roles, request.voter)?;
+        if let Some(owner) = owner.filter(|owner| !self.may_take_over(owner, request, cluster_state, now)) {
+            return Err(Refusal::NameInUse { name: request.name.clone(), owner });
+        }
+        let adds_key = owner.is_none() && self.enrolled_keys.get(&request.key).is_none();
+        if adds_key && self.enrolled_keys.len() >= cluster_state.max_enrolled() {
+            return invalid(format!("{} keys are already enrolled; revoke some first", self.enrolled_keys.len()));
+        }
+        Ok(Some(token))
     }
 
     /// Whether an enrollment counts as a use of the token. A key that already enrolled with this token may change its
@@ -170,6 +231,7 @@ impl AdmissionState {
 
     /// Forgets a host that left for good.
     pub(super) fn forget_key(&mut self, key: &PublicKey) {
+        self.record_departure(key);
         self.enrolled_keys.remove(key);
         self.drained_keys.remove(key);
     }
@@ -182,6 +244,9 @@ impl AdmissionState {
         let enrolled = self.enrolled_keys.get(&key).ok_or(Refusal::NotEnrolled)?;
         if enrolled.token.is_none() {
             return invalid("this host created the cluster and may do everything; change its settings, and restart it".into());
+        }
+        if self.ephemeral.has_host(&key) {
+            refuse_votes(permissions.voter, permissions.roles.iter().map(|role| &role.name))?;
         }
         let member = cluster_state.member_by_key(&key);
         match member.map_or(Ok(()), |member| check_permissions(permissions, &member.roles, member.voter_eligible)) {
@@ -246,9 +311,8 @@ impl AdmissionState {
         roles: &[RoleSpec],
         voter: bool,
     ) -> Result<(), Refusal> {
-        match self.policy {
-            AdmissionPolicy::Open => return Ok(()),
-            AdmissionPolicy::Enrolled => {}
+        if self.policy == AdmissionPolicy::Open && !self.ephemeral.needs_enrollment(key) {
+            return Ok(());
         }
         let enrolled = self.enrolled_keys.get(key).ok_or(Refusal::NotEnrolled)?;
         if enrolled.name != *name {

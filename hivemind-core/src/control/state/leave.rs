@@ -43,6 +43,7 @@ impl ReplicatedState {
                     return Err(Refusal::Restarting { node });
                 }
                 self.admission.enrolled_keys.set_last_seen(&key, self.stopped_at(node, &key));
+                self.admission.ephemeral.begin_absence(key);
             }
             LeaveReason::Requested => {
                 self.admission.forget_key(&key);

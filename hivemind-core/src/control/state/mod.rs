@@ -13,6 +13,7 @@ mod clock;
 mod compaction;
 mod credentials;
 mod enrolled_keys;
+mod ephemeral;
 pub(super) mod features;
 pub(super) mod join;
 pub(super) mod leave;
@@ -32,16 +33,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::bounded_map::BoundedMap;
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
-use crate::ids::{ClusterId, Epoch, ProposalId};
+use crate::ids::{ClusterId, Epoch, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::command::{Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::event::{Event, EventDetail, LogEvent};
+use crate::wire::ephemeral::refuse_votes;
+use crate::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
 use crate::wire::feature_hold;
 use crate::wire::member_info::MemberInfo;
-use admission::AdmissionState;
+use admission::{AdmissionState, NewToken};
 use join::JoinGrants;
 use stored_events::StoredEvents;
 use voters::VoterState;
@@ -60,6 +62,13 @@ type DetailedDecision = Result<Option<DecidedEvent>, Refusal>;
 struct DecidedEvent {
     event: Event,
     detail: Option<EventDetail>,
+}
+
+impl DecidedEvent {
+    /// The event with which an ephemeral host is gone.
+    fn departure(event: Event) -> Self {
+        DecidedEvent { event, detail: Some(EventDetail::EphemeralHostGone) }
+    }
 }
 
 /// The state that all voters and learners share.
@@ -103,8 +112,12 @@ impl ReplicatedState {
     fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> DetailedDecision {
         let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
         let now = *log_time;
+        let is_ephemeral = |node: &NodeId| cluster_state.member(*node).is_some_and(|member| admission.ephemeral.has_host(&member.key));
         let decision = match command {
             ControlOperation::Join(join) => self.join(join, keys),
+            ControlOperation::Leave { node, reason: reason @ LeaveReason::Requested } if is_ephemeral(node) => {
+                return Ok(self.leave(*node, reason)?.map(DecidedEvent::departure));
+            }
             ControlOperation::Leave { node, reason } => self.leave(*node, reason),
             ControlOperation::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
             ControlOperation::FinishRestart { node } => member_updates::finish_restart(cluster_state, *node),
@@ -114,10 +127,22 @@ impl ReplicatedState {
             }
             ControlOperation::AdvanceEpoch { floor } => compaction::advance_epoch(cluster_state, *floor),
             ControlOperation::CreateToken { id, label, permissions, ttl, uses } => {
-                admission.create_token(*id, label, permissions, *ttl, *uses, now)
+                admission.create_token(NewToken { id: *id, label, permissions, ttl: *ttl, uses: *uses, forget_after: None }, now)
             }
+            ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
+                cluster_state.require_feature(command.required_feature())?;
+                cluster_state.require_feature(permissions.grants.required_feature())?;
+                let forget_after = Some(*forget_after);
+                admission.create_token(NewToken { id: *id, label, permissions, ttl: *ttl, uses: *uses, forget_after }, now)
+            }
+            ControlOperation::ForgetHost { key, absence } => {
+                return Ok(admission.forget_absent(*key, *absence, cluster_state, now).map(DecidedEvent::departure));
+            }
+            ControlOperation::ConfirmRunsEnded { through } => admission.ephemeral.confirm_runs_ended(*through),
             ControlOperation::RevokeToken { id } => admission.revoke_token(*id, now),
-            ControlOperation::Enroll(enrollment) => admission.enroll(enrollment, cluster_state, now, keys),
+            ControlOperation::Enroll(enrollment) => {
+                return Ok(admission.enroll(enrollment, cluster_state, now, keys)?.map(DecidedEvent::departure));
+            }
             ControlOperation::RevokeEnrollment { key } => admission.revoke_enrollment(*key, cluster_state),
             ControlOperation::CreateCredential { id, credential } => credentials::create(cluster_state, *id, credential),
             ControlOperation::RevokeCredential { id } => credentials::revoke(cluster_state, *id),
@@ -140,7 +165,10 @@ impl ReplicatedState {
             ControlOperation::SetDrained { key, is_drained, reason } => {
                 admission.set_drained(*key, *is_drained, reason.as_ref(), cluster_state)
             }
-            ControlOperation::AddVoter { node } => voters.add(*node, cluster_state),
+            ControlOperation::AddVoter { node } => {
+                refuse_votes(is_ephemeral(node), [])?;
+                voters.add(*node, cluster_state)
+            }
             ControlOperation::RemoveVoter { node } => voters.remove(*node, cluster_state),
             ControlOperation::AnnounceCa { present, next } => certificate_authority::announce(cluster_state, present, next),
             ControlOperation::ReportCaKey { node, authority } => certificate_authority::report_key(cluster_state, *node, *authority),
@@ -154,7 +182,10 @@ impl ReplicatedState {
             ControlOperation::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),
             ControlOperation::CreateRegion { name, voters } => regions::create(cluster_state, name, *voters),
             ControlOperation::DeleteRegion { name } => regions::delete(cluster_state, name),
-            ControlOperation::SetRegionVoters { group, voters } => regions::set_voters(cluster_state, *group, voters),
+            ControlOperation::SetRegionVoters { group, voters } => {
+                refuse_votes(voters.iter().any(is_ephemeral), [])?;
+                regions::set_voters(cluster_state, *group, voters)
+            }
             ControlOperation::ConfirmRegionVoters { node, group, voters } => regions::confirm_voters(cluster_state, *node, *group, voters),
             ControlOperation::RecoverRegion { node, group } => regions::recover(cluster_state, *node, *group),
             ControlOperation::AdoptRegion { node, name, size, group, voters } => {
@@ -179,17 +210,23 @@ impl ReplicatedState {
 
     /// Appends the event of a command, preceded by a split or followed by a merge where necessary.
     pub(crate) fn commit(&mut self, event: Event) -> Vec<LogEvent> {
+        self.commit_decided(DecidedEvent { event, detail: None })
+    }
+
+    fn commit_decided(&mut self, decided: DecidedEvent) -> Vec<LogEvent> {
+        let DecidedEvent { event, detail } = decided;
         let mut logged = Vec::new();
         let event = match event {
             Event::Joined { mut member, supersedes, listed, neighborhood: _ } => {
                 logged.extend(neighborhoods::split_if_full(&self.cluster_state).map(|split| self.append_event(&split)));
                 member.joined = self.cluster_state.position().index.next();
                 member.first_joined = self.admission.enrolled_keys.set_joined(&member.key, member.joined);
+                self.admission.ephemeral.absences.remove(&member.key);
                 Event::Joined { member, supersedes, listed, neighborhood: self.cluster_state.next_neighborhood() }
             }
             other => other,
         };
-        logged.push(self.append_event(&event));
+        logged.push(self.append_with_detail(&event, detail.as_ref()));
         if event.ended().is_some() {
             logged.extend(neighborhoods::merge_if_small(&self.cluster_state).map(|merge| self.append_event(&merge)));
         }

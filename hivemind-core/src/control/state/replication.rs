@@ -3,7 +3,7 @@
 use hivemind_records::store::ReadError;
 
 use super::state_encoder::StateEncoder;
-use super::{DecidedEvent, ReplicatedState, snapshot_format};
+use super::{ReplicatedState, snapshot_format};
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
@@ -27,11 +27,7 @@ impl ReplicatedState {
         self.log_time = self.log_time.max(proposal.time);
         let (events, outcome) = match self.decide(&proposal.command, keys) {
             Ok(decided) => {
-                let events = match decided {
-                    None => Vec::new(),
-                    Some(DecidedEvent { event, detail: None }) => self.commit(event),
-                    Some(DecidedEvent { event, detail }) => vec![self.append_with_detail(&event, detail.as_ref())],
-                };
+                let events = decided.map(|decided| self.commit_decided(decided)).unwrap_or_default();
                 (events, Outcome::Committed { position: self.cluster_state.position() })
             }
             Err(refusal) => (Vec::new(), Outcome::Refused(refusal)),

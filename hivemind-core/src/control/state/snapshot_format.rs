@@ -2,20 +2,21 @@
 
 use super::ReplicatedState;
 use super::voters::MAX_OVERRIDES;
+use crate::error::WireError;
 use crate::raft::SnapshotError;
 use crate::wire::access::MAX_TOKENS;
 use crate::wire::{codec, feature};
 
-/// The version of the format without the features `credentials-2` and `timing`.
+/// The version of the format without the features `credentials-2`, `timing` and `hosts-2`.
 pub(crate) const VERSION: u8 = 6;
-/// The version with one of them: their data follows the cluster state.
+/// The version with one of them: their data follows the cluster state. Ephemeral hosts, if there were any, are at the end.
 pub(crate) const NEWEST_VERSION: u8 = 7;
 /// The maximum size of a snapshot in bytes: 64 MiB.
 pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The version in which a state is written.
 pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
-    if state.cluster_state.has_feature(feature::CREDENTIALS_2) || state.cluster_state.has_feature(feature::TIMING) {
+    if [feature::CREDENTIALS_2, feature::TIMING, feature::HOSTS_2].iter().any(|name| state.cluster_state.has_feature(name)) {
         NEWEST_VERSION
     } else {
         VERSION
@@ -27,7 +28,10 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     if !(VERSION..=NEWEST_VERSION).contains(&version) {
         return Err(SnapshotError::Version { found: Some(version), expected: NEWEST_VERSION });
     }
-    let state = codec::decode::<ReplicatedState, MAX_BYTES>(body).map_err(SnapshotError::Malformed)?;
+    let state = decode_body(body).map_err(SnapshotError::Malformed)?;
+    if !state.admission.has_valid_ephemeral_hosts(&state.cluster_state) {
+        return Err(SnapshotError::Inconsistent("its ephemeral hosts do not match its members and enrolled keys"));
+    }
     if state.cluster_state.neighborhoods().is_empty() {
         return Err(SnapshotError::Inconsistent("it has no neighborhood"));
     }
@@ -52,6 +56,19 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     }
     if !state.tail.is_valid(state.cluster_state.position().index) {
         return Err(SnapshotError::Inconsistent("its events are not consecutive"));
+    }
+    Ok(state)
+}
+
+fn decode_body(body: &[u8]) -> Result<ReplicatedState, WireError> {
+    if body.len() > MAX_BYTES {
+        return Err(WireError::TooLarge { length: body.len(), limit: MAX_BYTES });
+    }
+    let (mut state, length) = codec::decode_prefix::<ReplicatedState, MAX_BYTES>(body)?;
+    match &body[length..] {
+        [] => {}
+        rest if state.cluster_state.has_feature(feature::HOSTS_2) => state.admission.ephemeral = codec::decode::<_, MAX_BYTES>(rest)?,
+        rest => return Err(WireError::Trailing { extra: rest.len() }),
     }
     Ok(state)
 }

@@ -6,6 +6,7 @@ use imbl::OrdSet;
 use serde::Serialize;
 
 use super::ReplicatedState;
+use super::ephemeral::EphemeralHosts;
 use super::snapshot_format::version_of;
 use crate::cluster_state::{ClusterStateCursor, put_entries};
 use crate::ids::PublicKey;
@@ -113,6 +114,9 @@ impl StateEncoder {
                     return Some(Stage::Events(next));
                 }
                 put(&tail.bytes(), bytes);
+                if admission.ephemeral != EphemeralHosts::default() {
+                    put(&admission.ephemeral, bytes);
+                }
                 None
             }
         }

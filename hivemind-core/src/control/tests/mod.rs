@@ -6,6 +6,7 @@ mod ca_rotation;
 mod chaos;
 mod cluster_states;
 mod elections;
+mod ephemeral_hosts;
 mod failure_reports;
 mod features;
 mod golden_scripts;

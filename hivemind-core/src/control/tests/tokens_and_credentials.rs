@@ -29,7 +29,7 @@ use crate::wire::recovery::{Recovery, SignedRecovery};
 const TTL: Duration = Duration::from_millis(900_000);
 const LATER: Timestamp = Timestamp(1_000_000);
 
-fn permissions(roles: &[&str], voter: bool) -> NodePermissions {
+pub(super) fn permissions(roles: &[&str], voter: bool) -> NodePermissions {
     NodePermissions {
         roles: roles.iter().map(|role| RolePermissions::unrestricted(kind(role))).collect(),
         voter,
@@ -41,7 +41,7 @@ fn token(uses: u32) -> Token {
     Token { label: Label::new("rack 7").unwrap(), permissions: permissions(&["host"], false), created: Timestamp(0), expires: LATER, uses }
 }
 
-fn secret(name: &str) -> FakeKeys {
+pub(super) fn secret(name: &str) -> FakeKeys {
     FakeKeys(key_of(&format!("token {name}")))
 }
 
@@ -54,7 +54,7 @@ fn lasting(name: &str, token: Token, ttl: Duration) -> Command {
     Command::CreateToken { id: secret(name).public(), label, permissions, ttl, uses }
 }
 
-fn enrollment_for(token: &str, node: &str) -> Enrollment {
+pub(super) fn enrollment_for(token: &str, node: &str) -> Enrollment {
     Enrollment {
         cluster: ClusterId(7),
         token: secret(token).public(),
@@ -72,7 +72,7 @@ fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
 }
 
 /// Signs an enrollment with the keys of the token and the node.
-fn proven(enrollment: Enrollment) -> Command {
+pub(super) fn proven(enrollment: Enrollment) -> Command {
     signed_by(enrollment.key, enrollment)
 }
 
@@ -86,7 +86,7 @@ fn enroll(token: &str, node: &str) -> Command {
     proven(enrollment_for(token, node))
 }
 
-fn host(node: &str, nonce: u64) -> JoinRequest {
+pub(super) fn host(node: &str, nonce: u64) -> JoinRequest {
     JoinRequest { roles: vec![role("host", &[], &[])], voter_eligible: false, ..request(node, nonce) }
 }
 
@@ -100,7 +100,7 @@ fn credential(number: u64, right: Right) -> Command {
     Command::CreateCredential { id: CredentialId(number), credential }
 }
 
-fn uses(state: &StateHarness, name: &str) -> Option<u32> {
+pub(super) fn uses(state: &StateHarness, name: &str) -> Option<u32> {
     state.replicated.admission.tokens.get(&secret(name).public()).map(|token| token.uses)
 }
 

@@ -209,7 +209,8 @@ impl Machine {
         names.sort_unstable();
         let describe = |name| {
             format!(
-                "{name} is absent: it is not running, or has no contact to the cluster. If it is gone for good, run `hivemind evict {name}`"
+                "{name} is absent: it is not running, or has no contact to the cluster. If it is gone for good, run \
+                 `hivemind member delete {name}`"
             )
         };
         names.into_iter().map(describe).collect()

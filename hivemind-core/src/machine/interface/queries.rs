@@ -1,6 +1,9 @@
 //! What operators can ask a node about the cluster, besides its view.
 
 use std::net::SocketAddr;
+use std::time::Duration;
+
+use imbl::OrdMap;
 
 use crate::control::ControlPlane;
 use crate::events::EventLog;
@@ -29,6 +32,16 @@ impl Queries<'_> {
     /// All hosts that are admitted, members or not, by key. `None` unless this node is a voter.
     pub fn enrolled_keys(&self) -> Option<Vec<EnrolledKey>> {
         Some(self.control?.enrolled_keys()?.collect())
+    }
+
+    /// The ephemeral join tokens by id, each with the time after which its hosts are forgotten. `None` unless this node is a voter.
+    pub fn ephemeral_tokens(&self) -> Option<OrdMap<PublicKey, Duration>> {
+        Some(self.control?.state()?.admission.ephemeral.tokens.clone())
+    }
+
+    /// The ephemeral hosts by key, each with the time after which it is forgotten. `None` unless this node is a voter.
+    pub fn ephemeral_hosts(&self) -> Option<OrdMap<PublicKey, Duration>> {
+        Some(self.control?.state()?.admission.ephemeral.hosts.clone())
     }
 
     /// The operators' decisions on which members vote. `None` unless this node is a voter.

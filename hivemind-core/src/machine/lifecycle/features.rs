@@ -51,8 +51,8 @@ impl Machine {
             let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
             let more = if lacking.len() > MAX_NAMED { " and more hosts (see `hivemind features list`)" } else { "" };
             Some(format!(
-                "the feature {feature} waits for {named}{more}; upgrade each of these hosts and start it, or evict it if it is gone for good. To \
-                 do without the feature for now, run `hivemind features hold {feature}`"
+                "the feature {feature} waits for {named}{more}; upgrade each of these hosts and start it. If one is gone for good, run \
+                 `hivemind member delete NAME`. To do without the feature for now, run `hivemind features hold {feature}`"
             ))
         };
         self.settings.features.iter().filter(|feature| !state.features().contains(*feature)).filter_map(describe).collect()

@@ -285,7 +285,9 @@ impl Machine {
         let names = self.names_of_members();
         for logged in self.event_log.iter().flat_map(EventLog::recent_events).filter(|logged| logged.index > recovery.last) {
             // Nobody has to repeat what the cluster did by itself.
-            if let Some(event) = logged.event().ok().filter(is_caused_by_person) {
+            if let Some(event) = logged.event().ok().filter(is_caused_by_person)
+                && !logged.is_ephemeral_departure()
+            {
                 let describe = || OperatorChange::new(logged.index, &event, None, &|node| host_name(names.get(&node), node));
                 changes.entry(logged.index).or_insert_with(describe);
             }

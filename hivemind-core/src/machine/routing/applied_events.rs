@@ -14,7 +14,11 @@ impl Machine {
         if let Some(log) = &self.event_log {
             cluster_state_cache::save_event(position, &logged, log.cluster_state(), &mut self.out);
         }
-        self.remember_operator_change(position.index, &event);
+        // The departures of a fleet would displace the revocations that an operator must repeat after a recovery.
+        let is_departure = matches!(event, Event::Left { .. } | Event::AbsentHostEvicted { .. }) && logged.is_ephemeral_departure();
+        if !is_departure {
+            self.remember_operator_change(position.index, &event);
+        }
         match &event {
             Event::Joined { member, supersedes, listed, .. } => {
                 if let Some(old) = supersedes {

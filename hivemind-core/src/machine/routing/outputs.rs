@@ -14,6 +14,7 @@ use crate::injected_bug::InjectedBug;
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
 use crate::membership::{Membership, Output as MembershipOutput};
+use crate::message::GroupOutcome;
 use crate::storage::Write;
 use crate::timers::Timer;
 use crate::view::ViewChanges;
@@ -124,7 +125,10 @@ impl Machine {
             }
             GroupsOutput::ObsoleteFiles { group, files } => self.copies.discard_files(group, &files),
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
-            GroupsOutput::Outcome { request: DISPATCHER_REQUEST, .. } => self.runs.dispatcher.handle_outcome(&mut context!(self)),
+            GroupsOutput::Outcome { request: DISPATCHER_REQUEST, outcome } => {
+                let is_committed = matches!(outcome, GroupOutcome::Applied { .. });
+                self.runs.dispatcher.handle_outcome(is_committed, &mut context!(self));
+            }
             GroupsOutput::Outcome { request, outcome } => self.effects.reply(request, Reply::GroupOutcome(outcome)),
             GroupsOutput::Read { request, is_confirmed } => self.effects.reply(request, Reply::GroupRead { is_confirmed }),
             GroupsOutput::Answer { request, answer } => match asked_group(request) {

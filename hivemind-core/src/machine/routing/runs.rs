@@ -4,12 +4,14 @@ use crate::context::DropReason;
 use crate::groups::AccessRules;
 use crate::groups::Call;
 use crate::ids::{NodeId, RequestId};
+use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Effect, Machine, Phase, Reply};
 use crate::message::RunsMessage;
 use crate::regions::{GLOBAL, RegionCommand};
-use crate::runs::{OutputRequest, VoterView, answer_question, send_response};
+use crate::runs::{OutputRequest, VacatedNames, VoterView, answer_question, send_response};
 use crate::wire::access::PresentedSecret;
 use crate::wire::codec;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 use crate::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 
@@ -23,7 +25,12 @@ macro_rules! voter_view {
         let cluster_state = $machine.event_log.as_ref().filter(|_| is_current).map(|log| log.cluster_state());
         cluster_state.filter(|state| state.is_full()).and_then(|cluster_state| {
             let (runs, leader) = $machine.groups.runs(GLOBAL).zip($machine.groups.leader(GLOBAL))?;
-            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), leader })
+            let vacated = $machine
+                .control
+                .as_ref()?
+                .state()
+                .map(|state| VacatedNames { names: &state.admission.ephemeral.vacated_names, index: state.cluster_state.position().index });
+            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), leader, vacated })
         })
     }};
 }
@@ -42,6 +49,9 @@ impl Machine {
         if let Some(command) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
             let call = Call { request: DISPATCHER_REQUEST, is_patient: false };
             self.groups.propose(call, GLOBAL, codec::encode(&RegionCommand::Runs(command)).into(), &context!(self));
+        }
+        if let Some(through) = self.runs.dispatcher.take_settled_departure() {
+            self.propose(ControlOperation::ConfirmRunsEnded { through }, ProposalOrigin::Node);
         }
     }
 

@@ -61,6 +61,7 @@ impl ClusterState {
     fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>, time: Timestamp) -> Option<()> {
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
+            && *detail != EventDetail::EphemeralHostGone
         {
             return self.apply_timing_detail(event, detail);
         }

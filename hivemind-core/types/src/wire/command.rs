@@ -297,8 +297,8 @@ pub enum Outcome {
 pub enum Refusal {
     /// Another key has this name.
     #[error(
-        "the name {name} belongs to another host (key {owner}); choose another name. Only if that host is gone for good, run `hivemind evict \
-         {name}` on a voter, and then join with a new token"
+        "the name {name} belongs to another host (key {owner}); choose another name. Only if that host is gone for good, run \
+         `hivemind member delete {name}` on a voter, and join again. An ephemeral host that stays down gives its name up by itself"
     )]
     NameInUse {
         /// The requested name.
@@ -377,7 +377,7 @@ pub enum Refusal {
     },
     /// The key belongs to a member. To revoke it, evict the member. A join request with this key must name the
     /// membership that it replaces.
-    #[error("the key belongs to the member {node}; evict that member instead")]
+    #[error("the key belongs to the member {node}; remove that member instead")]
     StillMember {
         /// The member with this key.
         node: NodeId,
@@ -395,7 +395,7 @@ pub enum Refusal {
     #[error("only voters may do this; run the command on a voter")]
     NotAVoter,
     /// Some members do not support the feature.
-    #[error("the feature {feature} is not supported by {}; upgrade these members first, or evict them", named(.members))]
+    #[error("the feature {feature} is not supported by {}; upgrade these members first, or remove them with `hivemind member delete NAME`", named(.members))]
     FeatureUnsupported {
         /// The feature to enable.
         feature: FeatureName,

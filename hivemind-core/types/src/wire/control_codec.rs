@@ -11,14 +11,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::access::{Credential, CredentialId};
+use super::access::{Credential, CredentialId, Label, NodePermissions};
 use super::certificate_authority::{CertificateBytes, NextCa};
 use super::command::{Command, Refusal};
 use super::control_operation::ControlOperation;
 use super::region::RegionName;
 use super::timing::{Reboot, Timing};
 use super::{codec, feature, feature_hold};
-use crate::ids::{Digest256, GroupId, Index, NodeId};
+use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 
 /// Marks an [`Extension`]. A certificate in DER begins with another byte.
 const MARKER: &[u8] = b"later command";
@@ -35,6 +35,9 @@ enum Extension {
     SetTiming { timing: Timing },
     ReleaseTies { node: NodeId, down_since: Index },
     ReportReboot { node: NodeId, reboot: Reboot },
+    CreateEphemeralToken { id: PublicKey, label: Label, permissions: NodePermissions, ttl: Duration, uses: u32, forget_after: Duration },
+    ForgetHost { key: PublicKey, absence: u64 },
+    ConfirmRunsEnded { through: u64 },
 }
 
 impl Serialize for ControlOperation {
@@ -150,6 +153,11 @@ impl TryFrom<ControlOperation> for Command {
             ControlOperation::SetTiming { timing } => encode_extension(&Extension::SetTiming { timing })?,
             ControlOperation::ReleaseTies { node, down_since } => encode_extension(&Extension::ReleaseTies { node, down_since })?,
             ControlOperation::ReportReboot { node, reboot } => encode_extension(&Extension::ReportReboot { node, reboot })?,
+            ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
+                encode_extension(&Extension::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after })?
+            }
+            ControlOperation::ForgetHost { key, absence } => encode_extension(&Extension::ForgetHost { key, absence })?,
+            ControlOperation::ConfirmRunsEnded { through } => encode_extension(&Extension::ConfirmRunsEnded { through })?,
             ControlOperation::HoldFeature { feature } => {
                 Self::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
             }
@@ -184,6 +192,11 @@ fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<Control
         Extension::SetTiming { timing } => ControlOperation::SetTiming { timing },
         Extension::ReleaseTies { node, down_since } => ControlOperation::ReleaseTies { node, down_since },
         Extension::ReportReboot { node, reboot } => ControlOperation::ReportReboot { node, reboot },
+        Extension::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
+            ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after }
+        }
+        Extension::ForgetHost { key, absence } => ControlOperation::ForgetHost { key, absence },
+        Extension::ConfirmRunsEnded { through } => ControlOperation::ConfirmRunsEnded { through },
     })
 }
 

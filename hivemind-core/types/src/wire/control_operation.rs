@@ -317,6 +317,33 @@ pub enum ControlOperation {
         /// Its former and its current boot.
         reboot: Reboot,
     },
+    /// Like [`Self::CreateToken`], for ephemeral hosts. Its encoding has room for about 1,500 bytes of permissions.
+    CreateEphemeralToken {
+        /// The public key of the token. Its secret is the private key.
+        id: PublicKey,
+        /// A label for people.
+        label: Label,
+        /// What its hosts may do, which includes no vote and no region.
+        permissions: NodePermissions,
+        /// The lifetime of the token by the log clock.
+        ttl: Duration,
+        /// The number of hosts that it admits at a time, at least 1.
+        uses: u32,
+        /// A host that has been down for this time is forgotten.
+        forget_after: Duration,
+    },
+    /// Ends the admission of an ephemeral host that has been down for the time that its token names. The leader proposes it.
+    ForgetHost {
+        /// The key of the host.
+        key: PublicKey,
+        /// The number of the absence that the leader has measured. If the host has returned since, the operation changes nothing.
+        absence: u64,
+    },
+    /// Reports that the runs of ephemeral hosts that are gone have ended. The leader of the region `global` proposes it.
+    ConfirmRunsEnded {
+        /// The number of the last departure that the report covers.
+        through: u64,
+    },
 }
 
 impl ControlOperation {
@@ -342,6 +369,7 @@ impl ControlOperation {
             Self::CreateCredential { credential: Credential { grants, .. }, .. } | Self::ChangeCredential { grants, .. } => {
                 grants.required_feature()
             }
+            Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
             Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => Some(feature::TIMING),
             Self::IssueCredential { .. } | Self::RenewCredential { .. } | Self::RotateCredential { .. } | Self::ExpireCredential { .. } => {
@@ -429,6 +457,9 @@ impl ControlOperation {
             | Self::ExpireCredential { .. }
             | Self::SetTiming { .. }
             | Self::ReleaseTies { .. }
+            | Self::CreateEphemeralToken { .. }
+            | Self::ForgetHost { .. }
+            | Self::ConfirmRunsEnded { .. }
             | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
             Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
             Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
@@ -449,6 +480,7 @@ impl ControlOperation {
             | Self::SetPermissions { .. }
             | Self::CreateRegion { .. }
             | Self::IssueCredential { .. }
+            | Self::CreateEphemeralToken { .. }
             | Self::SetDrained { is_drained: true, .. } => true,
             Self::Leave { .. }
             | Self::AnnounceRestart { .. }
@@ -482,6 +514,8 @@ impl ControlOperation {
             | Self::SetTiming { .. }
             | Self::ReleaseTies { .. }
             | Self::ReportReboot { .. }
+            | Self::ForgetHost { .. }
+            | Self::ConfirmRunsEnded { .. }
             | Self::ReleaseFeature { .. } => false,
         }
     }

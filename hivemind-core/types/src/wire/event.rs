@@ -163,7 +163,7 @@ pub enum Event {
         /// The nodes that were its members.
         members: Vec<NodeId>,
     },
-    /// An operator evicted an admitted host that was not a member. Its key is revoked.
+    /// An operator evicted an admitted host that was not a member. Its key is revoked. See also [`EventDetail::EphemeralHostGone`].
     AbsentHostEvicted {
         /// The key of the host.
         key: PublicKey,
@@ -211,6 +211,8 @@ pub enum EventDetail {
     TiesReleased,
     /// With [`Event::Restarted`]: the machine of the member has rebooted, so its earlier sessions and bound entries end.
     Rebooted(Reboot),
+    /// With [`Event::Left`] or [`Event::AbsentHostEvicted`]: an ephemeral host has left, was forgotten, or has lost its name to a new one.
+    EphemeralHostGone,
 }
 
 /// Why a membership ended.
@@ -287,12 +289,22 @@ impl LogEvent {
         let detail = match (&event, &bytes[length..]) {
             (_, []) => None,
             (
-                Event::CredentialsChanged(_) | Event::FeatureEnabled { .. } | Event::RestartOverdue { .. } | Event::Restarted { .. },
+                Event::CredentialsChanged(_)
+                | Event::FeatureEnabled { .. }
+                | Event::RestartOverdue { .. }
+                | Event::Restarted { .. }
+                | Event::Left { .. }
+                | Event::AbsentHostEvicted { .. },
                 rest,
             ) => Some(codec::decode::<EventDetail, EVENT_LIMIT>(rest)?),
             (_, rest) => return Err(WireError::Trailing { extra: rest.len() }),
         };
         Ok((event, detail))
+    }
+
+    /// Whether the event has the detail [`EventDetail::EphemeralHostGone`].
+    pub fn is_ephemeral_departure(&self) -> bool {
+        matches!(self.event_and_detail(), Ok((_, Some(EventDetail::EphemeralHostGone))))
     }
 
     /// When the event was committed, by the log clock.

@@ -7,6 +7,7 @@ pub mod command;
 mod control_codec;
 pub mod control_operation;
 pub mod credential_terms;
+pub mod ephemeral;
 pub mod event;
 mod event_text;
 pub mod feature;

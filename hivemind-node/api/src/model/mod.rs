@@ -11,6 +11,7 @@ mod ca;
 mod configs;
 mod credentials;
 mod daemon_settings;
+mod ephemeral;
 mod events;
 mod fault_tolerance;
 mod features;
@@ -52,6 +53,7 @@ pub use credentials::{
     CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody, RotationBody, WithDetail,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
+pub use ephemeral::{AdmittedHostDetails, MaybeEphemeral, TokenDetails, TokenOptions};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{
     CanStop, CopyProgress, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport, WithProgress,

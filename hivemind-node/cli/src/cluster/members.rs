@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DownHost, DrainMemberBody, EvictedToken, Member, MemberRef, MemberState,
-    Members, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, MaybeEphemeral, Member,
+    MemberRef, MemberState, Members, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
@@ -17,8 +17,8 @@ use tokio::time::sleep;
 use super::credentials::{GrantChanges, describe, note_unconfirmed};
 use super::host_versions::HostVersions;
 use super::id_prefix::short_id;
-use super::role_list::{REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
-use super::tokens::unknown_role_warnings;
+use super::role_list::{EPHEMERAL, REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
+use super::tokens::{ephemeral_cell, unknown_role_warnings};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed, fetch_members};
 use crate::error::CliError;
@@ -39,7 +39,7 @@ pub enum MemberSubcommand {
         #[arg(value_parser = NodeName::new)]
         name: NodeName,
     },
-    /// Remove a host, member or not, and free its name. Like `hivemind evict NAME --keep-token`
+    /// Remove a host, member or not, and free its name. Its join token stays valid
     #[command(after_help = "Example:\n  hivemind member delete web1")]
     Delete {
         /// Host to remove
@@ -128,12 +128,16 @@ struct Hosts {
     /// With `--all`: the admitted hosts that are not members.
     #[serde(skip_serializing_if = "Option::is_none")]
     absent: Option<Vec<AdmittedHost>>,
+    /// With `--all`: the ephemeral hosts, members or not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ephemeral: Option<Vec<MaybeEphemeral<AdmittedHost>>>,
     /// With `--failed`, and for the table.
     #[serde(skip_serializing_if = "Option::is_none")]
     failed: Option<Vec<DownHost>>,
 }
 
-const HEADERS: [&str; 10] = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN"];
+const HEADERS: [&str; 11] =
+    ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN", EPHEMERAL];
 
 fn member_row(member: &Member, printer: &Printer) -> Vec<String> {
     let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
@@ -187,9 +191,11 @@ async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<
 pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
     let members = fetch_members(client).await?;
     let failed = if args.failed || !printer.json { Some(fetch_failed(client).await?) } else { None };
-    let admitted = if args.all { Some(fetch_all::<AdmittedHosts>(client, "/api/v1/admitted").await?.hosts) } else { None };
+    let admitted = if args.all { Some(fetch_all::<AdmittedHostDetails>(client, "/api/v1/admitted").await?.hosts) } else { None };
+    let ephemeral = admitted.as_ref().map(|hosts| hosts.iter().filter(|host| host.ephemeral).cloned().collect());
+    let admitted: Option<Vec<AdmittedHost>> = admitted.map(|hosts| hosts.into_iter().map(|host| host.item).collect());
     let last_seen: BTreeMap<String, u64> = admitted.iter().flatten().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
-    let hosts = Hosts { members, absent: admitted.map(|hosts| hosts.into_iter().filter(|host| !host.member).collect()), failed };
+    let hosts = Hosts { members, absent: admitted.map(|hosts| hosts.into_iter().filter(|host| !host.member).collect()), ephemeral, failed };
     let versions = HostVersions::fetch(client, printer).await;
     printer.data(&hosts, |hosts| {
         let mut rows = BTreeMap::new();
@@ -207,6 +213,8 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
         }
         let reachable = hosts.members.members.iter().filter(|member| member.state == MemberState::Reachable);
         let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
+        let ephemeral: BTreeMap<&String, String> =
+            hosts.ephemeral.iter().flatten().map(|host| (&host.item.name, ephemeral_cell(host))).collect();
         let with_time = |(name, row): (&String, Vec<String>)| {
             let time = match last_seen.get(name) {
                 _ if reachable.contains(name) => "now".to_owned(),
@@ -214,7 +222,7 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
                 // Without join tokens, the cluster does not remember it.
                 None => "unknown".to_owned(),
             };
-            [row, vec![time]].concat()
+            [row, vec![time, ephemeral.get(name).cloned().unwrap_or_default()]].concat()
         };
         table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
     })?;
@@ -296,8 +304,8 @@ async fn set(
     let host = if changes.is_empty() && roles.is_none() && regions.is_none() {
         None
     } else {
-        let hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
-        hosts.hosts.into_iter().find(|host| host.name == name.as_str())
+        let hosts: AdmittedHostDetails = fetch_all(client, "/api/v1/admitted").await?;
+        hosts.hosts.into_iter().map(|host| host.item).find(|host| host.name == name.as_str())
     };
     let grants = if changes.is_empty() {
         None
@@ -365,9 +373,8 @@ pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool,
     let Some(EvictedToken { id, usable, other_hosts }) = &result.token else { return Ok(()) };
     let id = short_id(id);
     if *usable {
-        printer.note(&format!(
-            "the join token {id}, which admitted {name}, can still be used; to revoke it, run `hivemind token delete {id}`"
-        ));
+        let advice = if keep_token { String::new() } else { format!("; to revoke it, run `hivemind token delete {id}`") };
+        printer.note(&format!("the join token {id}, which admitted {name}, can still be used{advice}"));
     } else {
         printer.note(&format!("the join token {id}, which admitted {name}, cannot be used any more"));
     }

@@ -6,6 +6,8 @@ use hivemind_core::wire::region::RegionName;
 
 /// The heading of the column with the regions.
 pub(crate) const REGIONS: &str = "REGIONS";
+/// The heading of the column that shows ephemeral tokens and hosts.
+pub(crate) const EPHEMERAL: &str = "EPHEMERAL";
 
 /// The region in which the nodes with this role take part.
 pub(crate) fn region_of(role: &str) -> Option<String> {
@@ -34,12 +36,15 @@ pub(crate) fn describe_roles(list: &[String]) -> String {
     if regions.is_empty() { roles } else { format!("{roles} and {}", named("region", regions)) }
 }
 
-/// A table without its column [`REGIONS`] if that is empty, as in most clusters.
+/// A table without its columns [`REGIONS`] and [`EPHEMERAL`] if they are empty, as in most clusters.
 pub(crate) fn table_with_regions(headers: &[&str], mut rows: Vec<Vec<String>>) -> String {
     let mut headers = headers.to_vec();
-    if let Some(column) = headers.iter().position(|header| *header == REGIONS).filter(|at| rows.iter().all(|row| row[*at].is_empty())) {
-        headers.remove(column);
-        rows.iter_mut().for_each(|row| drop(row.remove(column)));
+    for optional in [REGIONS, EPHEMERAL] {
+        if let Some(column) = headers.iter().position(|header| *header == optional).filter(|at| rows.iter().all(|row| row[*at].is_empty()))
+        {
+            headers.remove(column);
+            rows.iter_mut().for_each(|row| drop(row.remove(column)));
+        }
     }
     table(&headers, rows)
 }

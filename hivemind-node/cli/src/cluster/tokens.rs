@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
+use hivemind_api::model::{MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, TokenDetails, TokenOptions};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::ids::SectionKind;
 use hivemind_core::role::RoleDescriptor;
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::command::MAX_TOKEN_TTL;
+use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, MAX_FORGET_AFTER, MIN_FORGET_AFTER};
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
@@ -18,7 +19,7 @@ use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{find_by_prefix, short_id};
-use super::role_list::{REGIONS, region_of, regions_in, roles_in, table_with_regions};
+use super::role_list::{EPHEMERAL, REGIONS, region_of, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_members;
 use crate::error::CliError;
@@ -29,7 +30,9 @@ use crate::terminal::printer::Printer;
 #[derive(Clone, Debug, Subcommand)]
 pub enum TokenSubcommand {
     /// Create a join token and print it. It cannot be shown again
-    #[command(after_help = "Example:\n  hivemind token create --roles host --ttl 1h --uses 10")]
+    #[command(
+        after_help = "Example:\n  hivemind token create --roles host --ttl 1h --uses 10\n  hivemind token create --ephemeral --ttl 90d --uses 100"
+    )]
     Create(TokenArgs),
     /// List the join tokens, without their secrets
     #[command(after_help = "Example:\n  hivemind token list")]
@@ -66,12 +69,18 @@ pub struct TokenArgs {
     /// Time until the token expires, from 1s to 366d
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_token_ttl)]
     pub ttl: Duration,
-    /// Number of nodes that can join with the token
+    /// Number of nodes that can join with the token. With --ephemeral: at a time
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub uses: u32,
     /// Allow the nodes to become voters
     #[arg(long)]
     pub voter: bool,
+    /// For short-lived hosts: they leave when they shut down, are forgotten if they stay down, and cannot vote
+    #[arg(long)]
+    pub ephemeral: bool,
+    /// Time after which an ephemeral host that is down is forgotten, from 1s to 30d. Default: 5min
+    #[arg(long, value_name = "TIME", requires = "ephemeral", value_parser = parse_forget_after)]
+    pub forget_after: Option<Duration>,
     /// Access of the nodes to the records of a stream or table, such as 'write global/orders'. Default: 'read */*', and all for voters
     #[arg(long = "grant", value_name = "GRANT")]
     pub grants: Vec<Grant>,
@@ -83,7 +92,7 @@ pub struct TokenArgs {
 pub(crate) async fn run(client: &ApiClient, subcommand: &TokenSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
         TokenSubcommand::Create(args) => create(client, args, printer).await,
-        TokenSubcommand::List => printer.data(&client.get::<Tokens>("/api/v1/tokens").await?, |tokens| token_table(&tokens.tokens)),
+        TokenSubcommand::List => printer.data(&client.get::<TokenDetails>("/api/v1/tokens").await?, |tokens| token_table(&tokens.tokens)),
         TokenSubcommand::Show { id } => printer.data(&find(client, id).await?, |token| token_table(std::slice::from_ref(token))),
         TokenSubcommand::Delete { id } => revoke(client, id, printer).await,
     }
@@ -107,9 +116,9 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
             "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
         return Err(CliError::Usage(message.to_owned()));
     }
-    let warnings = unknown_role_warnings(client, &roles, "revoke the token").await?;
+    let warnings = unknown_role_warnings(client, &roles, "create another token").await?;
     let kinds = |kinds: &Option<Vec<SectionKind>>| kinds.as_ref().map(|kinds| kinds.iter().map(ToString::to_string).collect());
-    let body = TokenBody {
+    let mut body = TokenOptions::from(TokenBody {
         label: args.label.to_string(),
         roles,
         publishes: kinds(&args.publishes),
@@ -118,12 +127,19 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
         grants: Some(args.grants.iter().map(ToString::to_string).collect()).filter(|grants: &Vec<_>| !grants.is_empty()),
         ttl_s: whole_seconds(args.ttl),
         uses: args.uses,
-    };
+    });
+    body.ephemeral = args.ephemeral;
+    body.forget_after_s = args.forget_after.map(whole_seconds);
     let token: NewToken = client.post("/api/v1/tokens", &body).await?;
     printer.secret(&token, |token| format!("{}\n", token.token))?;
     let nodes = if args.uses == 1 { "one node".to_owned() } else { format!("{} nodes", args.uses) };
-    printer.note(&format!("the token admits {nodes} within {}; it cannot be shown again", format_duration(args.ttl)));
-    if let Some(command) = join_command {
+    let at_a_time = if args.ephemeral { " at a time" } else { "" };
+    printer.note(&format!("the token admits {nodes}{at_a_time} within {}; it cannot be shown again", format_duration(args.ttl)));
+    if args.ephemeral {
+        let time = format_duration(args.forget_after.unwrap_or(DEFAULT_FORGET_AFTER));
+        printer.note(&format!("its hosts leave when they shut down, and are forgotten after {time} down"));
+        printer.note("put it into /etc/hivemind/join-token on each host, and keep it there: a host needs a valid token at each boot");
+    } else if let Some(command) = join_command {
         printer.note(&format!("on the new host: {command}"));
         printer.note("it joins with its host name; for another name, add --name NAME");
     }
@@ -172,9 +188,15 @@ pub(crate) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], 
     Ok(warnings.collect())
 }
 
-fn token_table(tokens: &[Token]) -> String {
+/// The cell in the column [`EPHEMERAL`]. It is empty for a lasting token or host.
+pub(super) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
+    detail.forget_after_s.map(|seconds| format!("forget after {}", format_duration(Duration::from_secs(seconds)))).unwrap_or_default()
+}
+
+fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
     let now = wall_time().0;
-    let row = |token: &Token| {
+    let row = |detail: &MaybeEphemeral<Token>| {
+        let token = &detail.item;
         let minutes_left = token.expires_ms.saturating_sub(now) / 60_000;
         let time_left = match minutes_left {
             0 if token.expires_ms <= now => "expired".to_owned(),
@@ -194,10 +216,14 @@ fn token_table(tokens: &[Token]) -> String {
             token.uses_left.to_string(),
             token.expires.clone(),
             time_left,
+            ephemeral_cell(detail),
         ]
     };
     let rows: Vec<_> = tokens.iter().map(row).collect();
-    table_with_regions(&["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT"], rows)
+    table_with_regions(
+        &["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT", EPHEMERAL],
+        rows,
+    )
 }
 
 /// The section kinds that any of the roles may subscribe to.
@@ -210,14 +236,14 @@ fn subscribed_kinds(roles: &[RoleSectionKinds]) -> String {
 }
 
 /// Finds a token by its label or the beginning of its id.
-async fn find(client: &ApiClient, id_prefix: &str) -> Result<Token, CliError> {
-    let Tokens { tokens, .. } = client.get("/api/v1/tokens?consistency=linearizable").await?;
-    let (id, _) = find_by_prefix(tokens.iter().map(|token| (token.id.clone(), token.label.clone())), id_prefix, "token")?;
-    tokens.into_iter().find(|token| token.id == id).ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
+async fn find(client: &ApiClient, id_prefix: &str) -> Result<MaybeEphemeral<Token>, CliError> {
+    let TokenDetails { tokens, .. } = client.get("/api/v1/tokens?consistency=linearizable").await?;
+    let (id, _) = find_by_prefix(tokens.iter().map(|token| (token.item.id.clone(), token.item.label.clone())), id_prefix, "token")?;
+    tokens.into_iter().find(|token| token.item.id == id).ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
-    let Token { id, label, .. } = find(client, id_prefix).await?;
+    let Token { id, label, .. } = find(client, id_prefix).await?.item;
     let result: RevokeResult = client.post(&format!("/api/v1/tokens/{id}/revoke"), &serde_json::json!({})).await?;
     printer.result(&result, |result| format!("revoked token {} ({label})\n", short_id(&result.id)))
 }
@@ -225,6 +251,11 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
 fn parse_token_ttl(text: &str) -> Result<Duration, String> {
     let ttl = parse_duration(text).map_err(|error| error.to_string())?;
     if (Duration::from_secs(1)..=MAX_TOKEN_TTL).contains(&ttl) { Ok(ttl) } else { Err("choose a time from 1s to 366d".to_owned()) }
+}
+
+fn parse_forget_after(text: &str) -> Result<Duration, String> {
+    let time = parse_duration(text).map_err(|error| error.to_string())?;
+    if (MIN_FORGET_AFTER..=MAX_FORGET_AFTER).contains(&time) { Ok(time) } else { Err("choose a time from 1s to 30d".to_owned()) }
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage, ListedInstance, Members, ServicePage, Services, SessionList,
+    AdmittedHostDetails, AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage, ListedInstance, Members, ServicePage,
+    Services, SessionList,
 };
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
@@ -36,6 +37,7 @@ macro_rules! paged {
 }
 
 paged!(
+    AdmittedHostDetails.hosts & complete,
     AdmittedHosts.hosts & complete,
     Members.members & complete,
     Configs.configs & complete,

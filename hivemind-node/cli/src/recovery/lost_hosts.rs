@@ -41,6 +41,7 @@ pub(super) async fn replace_hosts(settings: &NodeSettings, printer: &Printer) ->
 async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>, CliError> {
     wait_until_leader(node).await?;
     let (view, mut hosts) = node.view().zip(node.admitted().await).ok_or_else(|| CliError::refused("the node has stopped; try again"))?;
+    let ephemeral = node.query(|machine| machine.queries().ephemeral_hosts()).await.ok().flatten().unwrap_or_default();
     hosts.retain(|host| view.member(view.node).is_some_and(|own| own.key != host.key));
     hosts.sort_by(|one, other| one.info.name.cmp(&other.info.name));
     for some in hosts.chunks(AT_ONCE) {
@@ -53,8 +54,13 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
         };
         let outcomes = some.iter().map(evict).collect::<JoinSet<_>>().join_all().await;
         for (name, _) in outcomes.iter().filter(|(_, outcome)| !matches!(outcome, Outcome::Committed { .. })) {
-            printer.note(&format!("the name {name} is not free yet; before the host joins, run `hivemind evict {name}` here"));
+            printer.note(&format!("the name {name} is not free yet; before the host joins, run `hivemind member delete {name}` here"));
         }
+    }
+    // The tokens below would make their successors lasting hosts.
+    hosts.retain(|host| !ephemeral.contains_key(&host.key));
+    if !ephemeral.is_empty() {
+        printer.note("ephemeral hosts get no command; give their new machines a token of `hivemind token create --ephemeral`");
     }
     let mut groups: Vec<(NodePermissions, Rejoin)> = Vec::new();
     for host in &hosts {

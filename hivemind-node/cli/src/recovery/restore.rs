@@ -244,7 +244,7 @@ async fn ask_running_members(
     };
     if let Some((address, _)) = answers.iter().find(|(_, status)| status.has_leader) {
         return Err(CliError::Refused(format!(
-            "the cluster works: {} at {address} hears a leader; to replace a lost host, run `hivemind evict` and `hivemind join`. If you have just \
+            "the cluster works: {} at {address} hears a leader; to replace a lost host, run `hivemind member delete NAME` and `hivemind join`. If you have just \
              stopped the voters, try again in a minute. To test a backup, run `hivemind backup verify FILE`",
             name_of(address)
         )));

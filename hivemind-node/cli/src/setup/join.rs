@@ -10,7 +10,7 @@ use hivemind_core::storage::Identity;
 use hivemind_daemon::joining::{Contacts, lacks_voter_role};
 use hivemind_daemon::roles::{HOST_ROLE, VOTER_ROLE};
 use hivemind_daemon::settings_file::{NodeSettings, SettingsSources};
-use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate};
+use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate, is_ephemeral};
 use hivemind_storage::DataFolderSetup;
 use tokio::time::{Instant, timeout};
 
@@ -125,7 +125,11 @@ async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Print
 /// a member of the same name that lost its certificate, or that a restored cluster may not know. It keeps its key, and its copies of regions.
 fn check_data_folder(data_dir: &Path, name: &NodeName) -> Result<(), CliError> {
     match hivemind_storage::read_identity(data_dir).map_err(CliError::refused)? {
-        Some((Some(identity), _)) if identity.name == *name && (!has_certificate(data_dir) || may_be_forgotten(&identity)) => Ok(()),
+        Some((Some(identity), _))
+            if identity.name == *name && (!has_certificate(data_dir) || is_ephemeral(data_dir) || may_be_forgotten(&identity)) =>
+        {
+            Ok(())
+        }
         Some((Some(identity), _)) => Err(CliError::Refused(format!(
             "{} contains the data of {}, which joined cluster {}. If it is still a member, start the daemon. If it has left, was evicted, or \
              joined after the backup from which the cluster was restored, move the folder aside, and run this command again. For a second node on this machine, pass another folder with --data-dir",

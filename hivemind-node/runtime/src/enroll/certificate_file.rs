@@ -17,6 +17,8 @@ use hivemind_pki::{CertificateFileError, NodeIdentity, certificate_key, certific
 
 const FILE: &str = "certificate.pem";
 const VOTERS_FILE: &str = "first-voters";
+/// An empty file that exists if the host was admitted by an ephemeral join token.
+const EPHEMERAL_FILE: &str = "ephemeral";
 
 /// Saves the certificates of an identity. The identity file has the private key.
 pub fn save_certificate(folder: &Path, identity: &NodeIdentity) -> Result<(), CertificateFileError> {
@@ -53,6 +55,24 @@ impl FirstVoters {
 /// The addresses through which the node of a data folder has enrolled. Empty if it has created its cluster.
 pub fn first_voter_addresses(folder: &Path) -> Vec<SocketAddr> {
     FirstVoters::load(folder).addresses
+}
+
+/// Saves whether the host is ephemeral. Call this before the first certificate is saved.
+pub(crate) fn save_ephemeral(folder: &Path, is_ephemeral: bool) -> Result<(), CertificateFileError> {
+    let path = folder.join(EPHEMERAL_FILE);
+    let saved = if is_ephemeral { atomic_file::replace(&path, b"") } else { atomic_file::remove(&path) };
+    saved.map_err(|source| CertificateFileError::Io { path, source })
+}
+
+/// Whether a data folder belongs to an ephemeral host.
+pub fn is_ephemeral(folder: &Path) -> bool {
+    folder.join(EPHEMERAL_FILE).exists()
+}
+
+/// Removes the certificate, so that the next start enrolls with a join token.
+pub(crate) fn remove_certificate(folder: &Path) -> Result<(), CertificateFileError> {
+    let path = folder.join(FILE);
+    atomic_file::remove(&path).map_err(|source| CertificateFileError::Io { path, source })
 }
 
 /// Whether a data folder has a certificate.

@@ -19,6 +19,8 @@ use thiserror::Error;
 
 const PREFIX: &str = "hm1-";
 const VERSION: u8 = 1;
+/// The version of a token for ephemeral hosts. It has the same layout, and programs that do not know such hosts refuse it.
+const EPHEMERAL_VERSION: u8 = 2;
 /// Maximum number of addresses in a token.
 pub const MAX_TOKEN_ADDRESSES: usize = 4;
 /// Maximum length of a token: 70 bytes and four addresses of 19 bytes, encoded.
@@ -72,7 +74,9 @@ pub enum TokenError {
     #[error("the checksum of the join token does not match; copy the whole line again")]
     Checksum,
     /// A newer version of hivemind created the token.
-    #[error("the join token has version {found}, but this program supports version {VERSION}; install the version that the cluster runs")]
+    #[error(
+        "the join token has version {found}, but this program supports up to {EPHEMERAL_VERSION}; install the version that the cluster runs"
+    )]
     Version {
         /// Version of the token.
         found: u8,
@@ -92,6 +96,7 @@ pub struct JoinToken {
     addresses: Vec<SocketAddr>,
     /// See [`JoinToken::with_seeds`].
     pub(super) other_members: Vec<SocketAddr>,
+    is_ephemeral: bool,
 }
 
 impl JoinToken {
@@ -105,7 +110,16 @@ impl JoinToken {
         let mut seed = [0; 32];
         SystemRandom::new().fill(&mut seed).map_err(|_| KeyError::NoRandomness)?;
         let addresses = addresses.iter().copied().take(MAX_TOKEN_ADDRESSES).collect();
-        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new() })
+        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral: false })
+    }
+
+    pub(crate) fn into_ephemeral(self) -> Self {
+        JoinToken { is_ephemeral: true, ..self }
+    }
+
+    /// Returns whether the hosts that join with this token are ephemeral.
+    pub fn is_ephemeral(&self) -> bool {
+        self.is_ephemeral
     }
 
     /// Returns the fingerprint of the cluster's CA.
@@ -136,7 +150,7 @@ impl JoinToken {
 
     /// Returns the token as one line of text. The line contains the secret, so it must never be logged.
     pub fn line(&self) -> String {
-        let mut bytes = vec![VERSION];
+        let mut bytes = vec![if self.is_ephemeral { EPHEMERAL_VERSION } else { VERSION }];
         bytes.extend(self.ca_fingerprint.0);
         bytes.extend(self.seed);
         bytes.push(u8::try_from(self.addresses.len()).expect("at most four"));
@@ -182,7 +196,7 @@ impl JoinToken {
         let bytes = BASE64URL_NOPAD.decode(encoded.as_bytes()).map_err(|_| TokenError::Encoding)?;
         match bytes.first() {
             _ if bytes.len() < MIN_LENGTH => return Err(TokenError::Truncated),
-            Some(&VERSION) => {}
+            Some(&(VERSION | EPHEMERAL_VERSION)) => {}
             Some(&found) => return Err(TokenError::Version { found }),
             None => return Err(TokenError::Truncated),
         }
@@ -206,7 +220,7 @@ impl JoinToken {
         if !(1..=MAX_TOKEN_ADDRESSES).contains(&addresses.len()) {
             return Err(TokenError::Addresses);
         }
-        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new() })
+        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral: bytes[0] == EPHEMERAL_VERSION })
     }
 }
 
@@ -236,7 +250,8 @@ mod tests {
     #[test]
     fn the_encoding_of_join_tokens_is_as_released() {
         let addresses = vec!["192.0.2.1:6550".parse().unwrap(), "[fd00::1]:6551".parse().unwrap()];
-        let token = JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses, other_members: Vec::new() };
+        let token =
+            JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses, other_members: Vec::new(), is_ephemeral: false };
         hivemind_types::testing::Format::new("join-token", VERSION)
             .with_bytes("line", token.line())
             .with_bytes("id", token.id().0)

@@ -37,7 +37,8 @@ use rustls::pki_types::CertificateDer;
 
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
-pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, load_certificate, save_certificate};
+pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate, save_certificate};
+pub(crate) use certificate_file::{remove_certificate, save_ephemeral};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
 use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};
@@ -146,6 +147,7 @@ pub async fn enroll(
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
     first_voters.save(folder)?;
+    save_ephemeral(folder, token.is_ephemeral())?;
     save_certificate(folder, &identity)?;
     drop(storage);
     Ok(identity)

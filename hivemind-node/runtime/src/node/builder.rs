@@ -317,7 +317,7 @@ impl NodeBuilder {
         let (storage, recovered, key) = open_storage(location, &self.identity).await?;
         let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
         let prepared = prepare_identity(self.identity, &key, &name, folder.as_ref(), &specs, self.voter, &self.seeds).await?;
-        let PreparedIdentity { identity, ca_keys, first_voters } = prepared;
+        let PreparedIdentity { identity, ca_keys, first_voters, is_ephemeral } = prepared;
         let cluster = check_cluster(&identity, &recovered)?;
         let bootstrap = if self.bootstrap { Some(ClusterBootstrap { cluster, tag: random_number()? }) } else { None };
         let mut seeds = self.seeds;
@@ -403,7 +403,7 @@ impl NodeBuilder {
         if known_to_voters.is_empty() {
             driver.check_at_first_frame(former_addresses);
         }
-        let node = spawn_node(
+        let mut node = spawn_node(
             driver,
             incoming,
             transport,
@@ -412,6 +412,11 @@ impl NodeBuilder {
             seeds.clone().into(),
             self.protocol_runtime.as_ref(),
         );
+        node.is_ephemeral = is_ephemeral;
+        if let Some(folder) = folder.clone().filter(|_| is_ephemeral) {
+            // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
+            node.tasks.spawn(super::membership::remove_certificate_when_gone(node.handle.clone(), folder));
+        }
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         spawn_transfer_monitor(&node);

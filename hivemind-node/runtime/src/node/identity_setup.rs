@@ -63,6 +63,7 @@ pub(super) struct PreparedIdentity {
     pub(super) ca_keys: Option<Arc<CaKeyStore>>,
     /// The voters at the time of the enrollment. Empty if they are unknown.
     pub(super) first_voters: FirstVoters,
+    pub(super) is_ephemeral: bool,
 }
 
 pub(super) async fn prepare_identity(
@@ -77,13 +78,13 @@ pub(super) async fn prepare_identity(
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     match source {
         IdentitySource::Identity(identity) if identity.public() == keys.public() => {
-            Ok(PreparedIdentity { identity, ca_keys: None, first_voters: FirstVoters::default() })
+            Ok(PreparedIdentity { identity, ca_keys: None, first_voters: FirstVoters::default(), is_ephemeral: false })
         }
         IdentitySource::Identity(_) => Err(NodeStartError::OtherKey(name.clone())),
         IdentitySource::CertificateAuthority(authority) => {
             let identity = authority.issue(keys, name)?;
             let ca_keys = Some(Arc::new(CaKeyStore::external(authority)));
-            Ok(PreparedIdentity { identity, ca_keys, first_voters: FirstVoters::default() })
+            Ok(PreparedIdentity { identity, ca_keys, first_voters: FirstVoters::default(), is_ephemeral: false })
         }
         IdentitySource::DataFolder(first) => load_or_obtain_certificate(first, keys, name, folder, roles, voter, seeds).await,
     }
@@ -102,7 +103,12 @@ async fn load_or_obtain_certificate(
     if let Some(folder) = folder
         && let Some(identity) = enroll::load_certificate(folder, &keys)?
     {
-        return Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters: FirstVoters::load(folder) });
+        return Ok(PreparedIdentity {
+            identity,
+            ca_keys: Some(ca_keys),
+            first_voters: FirstVoters::load(folder),
+            is_ephemeral: enroll::is_ephemeral(folder),
+        });
     }
     let token = match first {
         FirstCertificate::None => return Err(NodeStartError::NoCertificate(name.clone())),
@@ -112,7 +118,7 @@ async fn load_or_obtain_certificate(
             if let Some(folder) = folder {
                 enroll::save_certificate(folder, &identity)?;
             }
-            return Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters: FirstVoters::default() });
+            return Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters: FirstVoters::default(), is_ephemeral: false });
         }
         FirstCertificate::Token(token) => token,
         FirstCertificate::TokenFile(path) => JoinToken::read(&path)?,
@@ -121,9 +127,10 @@ async fn load_or_obtain_certificate(
     let (identity, first_voters) = enroll::enroll_with_token(&token, keys, name, roles, voter).await?;
     if let Some(folder) = folder {
         first_voters.save(folder)?;
+        enroll::save_ephemeral(folder, token.is_ephemeral())?;
         enroll::save_certificate(folder, &identity)?;
     }
-    Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters })
+    Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters, is_ephemeral: token.is_ephemeral() })
 }
 
 /// Checks that the certificate and the stored data belong to the same cluster. Returns the cluster.

@@ -1,5 +1,6 @@
 //! Joining, leaving and stopping, as a program sees them.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use tokio::time::timeout;
 
 use super::{Error, Node, NodeHandle};
 use crate::driver::StopReason;
+use crate::enroll::remove_certificate;
 use crate::seeds::Seed;
 
 /// How long [`Node::run_until_signal`] lets the cluster keep the services of a node that restarts.
@@ -88,7 +90,7 @@ impl NodeHandle {
     }
 
     /// Ends the node's membership. The node then stops with [`HaltReason::Left`]. To join again, it needs an empty data folder and a new
-    /// token.
+    /// token. An [ephemeral](Node::is_ephemeral) node only needs its token.
     ///
     /// # Errors
     /// [`MembershipError`]. The node continues to run.
@@ -145,7 +147,24 @@ impl NodeHandle {
     }
 }
 
+/// Removes the certificate of an ephemeral host if its admission ends. Its next start then uses the join token again.
+pub(super) async fn remove_certificate_when_gone(node: NodeHandle, folder: PathBuf) {
+    let is_gone = matches!(node.stopped().await, StopReason::Halted(HaltReason::Left | HaltReason::Refused(Refusal::NotEnrolled)));
+    if is_gone && let Ok(Err(error)) = tokio::task::spawn_blocking(move || remove_certificate(&folder)).await {
+        tracing::warn!("cannot remove the certificate of this ephemeral host: {error}");
+    }
+}
+
 impl Node {
+    /// Leaves the cluster because the machine shuts down. It waits for at most 5 s, and only logs a failure: the cluster forgets an
+    /// [ephemeral](Self::is_ephemeral) node anyway.
+    pub async fn leave_for_shutdown(&self) {
+        match timeout(LEAVE_TIMEOUT, self.leave()).await.unwrap_or(Err(MembershipError::OutcomeUnknown)) {
+            Ok(()) => tracing::info!("this ephemeral host has left the cluster"),
+            Err(error) => tracing::warn!("this ephemeral host cannot leave the cluster: {error}"),
+        }
+    }
+
     /// Stops the node for a restart. The cluster keeps its names and services in DNS until it returns, for at most `grace` (up to one hour).
     /// If the node leads the cluster, another voter takes over first.
     ///
@@ -160,15 +179,20 @@ impl Node {
     }
 
     /// Runs the node until the process gets SIGTERM or SIGINT. Then it [stops for a restart](Self::stop_for) of up to
-    /// [`DEFAULT_RESTART_GRACE`].
+    /// [`DEFAULT_RESTART_GRACE`]. At SIGTERM, an [ephemeral](Self::is_ephemeral) node leaves the cluster instead.
     ///
     /// # Errors
     /// The node has stopped by itself. The error contains the [`StopReason`].
     pub async fn run_until_signal(self) -> Result<(), Error> {
         let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
         tokio::select! {
-            reason = self.stopped() => return Err(reason.into()),
-            _ = terminate.recv() => {}
+            // The tasks of an ephemeral node prepare its next start.
+            reason = self.stopped() => return Err(if self.is_ephemeral { self.stop().await } else { reason }.into()),
+            _ = terminate.recv() => if self.is_ephemeral {
+                self.leave_for_shutdown().await;
+                self.stop().await;
+                return Ok(());
+            },
             _ = interrupt.recv() => {}
         }
         if let Err(error) = self.stop_for(DEFAULT_RESTART_GRACE).await {

@@ -42,6 +42,7 @@ pub struct Node {
     transport: Transport,
     tasks: TaskTracker,
     shutdown: oneshot::Sender<ShutdownMode>,
+    is_ephemeral: bool,
 }
 
 impl Node {
@@ -66,6 +67,11 @@ impl Node {
     /// The address where the node listens for other nodes, with the port that the system chose.
     pub fn local_addr(&self) -> SocketAddr {
         self.transport.local_addr()
+    }
+
+    /// Whether the node was admitted by an [ephemeral token](NodeHandle::create_ephemeral_token).
+    pub fn is_ephemeral(&self) -> bool {
+        self.is_ephemeral
     }
 
     /// The node's public key, which never changes.

@@ -110,6 +110,25 @@ impl NewCredential {
     }
 }
 
+impl NodeHandle {
+    /// Creates a join token for ephemeral hosts, which cannot vote. The cluster forgets a host that has been down for `forget_after`: 1 s to 30
+    /// days. The uses of the token are the number of hosts that it admits at a time. Only voters can do this, with the feature `hosts-2`.
+    ///
+    /// # Errors
+    /// [`SecretCreationError`].
+    pub async fn create_ephemeral_token(
+        &self,
+        request: JoinTokenRequest,
+        forget_after: Duration,
+    ) -> Result<JoinToken, SecretCreationError> {
+        let token = self.generate_token()?.into_ephemeral();
+        let JoinTokenRequest { label, permissions, ttl, uses } = request;
+        self.propose_creation(ControlOperation::CreateEphemeralToken { id: token.id(), label, permissions, ttl, uses, forget_after })
+            .await?;
+        Ok(token)
+    }
+}
+
 #[doc(hidden)]
 impl NodeHandle {
     /// Creates a join token. Show it once; the cluster does not store its secret.
@@ -117,14 +136,18 @@ impl NodeHandle {
     /// # Errors
     /// [`SecretCreationError`].
     pub async fn create_token(&self, request: JoinTokenRequest) -> Result<JoinToken, SecretCreationError> {
+        let token = self.generate_token()?;
+        let JoinTokenRequest { label, permissions, ttl, uses } = request;
+        self.propose_creation(ControlOperation::CreateToken { id: token.id(), label, permissions, ttl, uses }).await.map(|()| token)
+    }
+
+    fn generate_token(&self) -> Result<JoinToken, SecretCreationError> {
         let authority = self.identity().roots().first().and_then(Fingerprint::of_certificate);
         let (Some(view), Some(authority)) = (self.view(), authority) else { return Err(SecretCreationError::NotAMember) };
         let own = view.cluster_state.is_voter(view.node).then(|| view.cluster_state.member(view.node)).flatten();
         let own = own.and_then(|own| own.addresses.first().copied());
         let addresses: Vec<_> = own.into_iter().chain(voter_addresses(&view)).take(MAX_TOKEN_ADDRESSES).collect();
-        let token = JoinToken::generate(authority, &addresses)?;
-        let JoinTokenRequest { label, permissions, ttl, uses } = request;
-        self.propose_creation(ControlOperation::CreateToken { id: token.id(), label, permissions, ttl, uses }).await.map(|()| token)
+        Ok(JoinToken::generate(authority, &addresses)?)
     }
 
     /// Creates an API credential. Show its secret once; the cluster stores only its hash.

@@ -4,19 +4,20 @@ use std::collections::BTreeSet;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHosts, ApiErrorKind, EvictedToken, MemberRef, MemberState, PermissionsBody,
-    PermissionsResult,
+    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHostDetails, ApiErrorKind, EvictedToken, MaybeEphemeral, MemberRef,
+    MemberState, PermissionsBody, PermissionsResult,
 };
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, Right, RolePermissions};
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::ephemeral::refuse_votes;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
 use super::changes::{commit, parse_grants, unconfirmed_voters, view_for_dry_run};
-use super::lists::{ListQuery, only_voters_know, page_of};
+use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::MEMBER_NAME;
 use super::refusal_error::refusal_error;
 use super::tokens::role_permissions;
@@ -31,7 +32,7 @@ use crate::response;
 const MAX_OTHER_HOSTS: usize = 100;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<AdmittedHosts>(
+    Operation::read::<AdmittedHostDetails>(
         "/api/v1/admitted",
         "listAdmittedHosts",
         "All hosts that were admitted, members or not; only voters know them",
@@ -52,17 +53,27 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn admitted_hosts(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let hosts = known_hosts(request, &view).await?;
+    let (hosts, ephemeral) =
+        query_as_voter(request, &view, "the admitted hosts", |queries| queries.enrolled_keys().zip(queries.ephemeral_hosts())).await?;
     let mut hosts: Vec<_> = hosts.into_iter().map(|host| (host.info.name.to_string(), host)).collect();
     hosts.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(hosts, query.after.as_deref(), query.limit);
-    let body = AdmittedHosts { hosts: page.into_iter().map(|host| admitted_host(host, request, &view)).collect(), complete: true, next };
+    let detail = |host: EnrolledKey| {
+        let forget_after = ephemeral.get(&host.key).copied();
+        MaybeEphemeral::new(admitted_host(host, request, &view), forget_after)
+    };
+    let body = AdmittedHostDetails::new(page.into_iter().map(detail).collect(), next);
     request.respond(&view, &body)
 }
 
 async fn known_hosts(request: &RequestContext, view: &View) -> Result<Vec<EnrolledKey>, ApiError> {
-    let hosts = timeout_at(request.deadline, request.app.handle.admitted()).await.ok().flatten();
-    hosts.ok_or_else(|| only_voters_know(view, "the admitted hosts"))
+    query_as_voter(request, view, "the admitted hosts", |queries| queries.enrolled_keys()).await
+}
+
+/// Whether this node knows that a host is ephemeral. Only voters do.
+pub(super) async fn is_ephemeral(request: &RequestContext, view: &View, key: &PublicKey) -> bool {
+    let hosts = query_as_voter(request, view, "the admitted hosts", |queries| queries.ephemeral_hosts()).await;
+    hosts.is_ok_and(|hosts| hosts.contains_key(key))
 }
 
 fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> AdmittedHost {
@@ -184,6 +195,10 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
         position,
     };
     if request.options.dry_run {
+        if is_ephemeral(request, &view, &key).await {
+            let roles = permissions.roles.iter().map(|role| &role.name);
+            refuse_votes(permissions.voter, roles).map_err(|refusal| refusal_error(request, &refusal))?;
+        }
         return request.respond(&view, &result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), Vec::new()));
     }
     let command = ControlOperation::SetPermissions { key, permissions: permissions.clone() };

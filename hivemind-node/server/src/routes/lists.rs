@@ -1,11 +1,14 @@
 //! What the lists of several resources share: pages, and whether this node has all items.
 
 use hivemind_api::model::ApiErrorKind;
+use hivemind_core::machine::Queries;
 use hivemind_core::view::View;
 pub(super) use hivemind_services::catalog::has_all_configs;
+use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
 use crate::query::route_query;
+use crate::request_context::RequestContext;
 
 route_query! {
     /// A page of a list that is sorted by name.
@@ -39,6 +42,19 @@ pub(super) fn page_of<T>(items: Vec<(String, T)>, after: Option<&str>, limit: us
     });
     let page = page.collect();
     (page, last.filter(|_| more))
+}
+
+/// Reads a part of the state that only voters have. `what` names it in the error.
+pub(super) async fn query_as_voter<T: Send + 'static>(
+    request: &RequestContext,
+    view: &View,
+    what: &str,
+    read: fn(Queries<'_>) -> Option<T>,
+) -> Result<T, ApiError> {
+    match timeout_at(request.deadline, request.app.handle.query(move |machine| read(machine.queries()))).await {
+        Ok(Ok(Some(answer))) => Ok(answer),
+        _ => Err(only_voters_know(view, what)),
+    }
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::ephemeral::refuse_votes;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::MemberInfo;
 use tokio::time::timeout_at;
@@ -71,6 +72,9 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     }
     let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
     if request.options.dry_run {
+        if admitted::is_ephemeral(request, &view, &member.key).await {
+            refuse_votes(action == Action::AddVoter, []).map_err(|refusal| refusal_error(request, &refusal))?;
+        }
         check(&view, action, member).map_err(|refusal| refusal_error(request, &refusal))?;
         let checked = result(ActionOutcome::DryRun, view.cluster_state.position().to_string());
         return request.respond(&view, &checked);

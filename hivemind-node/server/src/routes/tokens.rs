@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
+use hivemind_api::model::{
+    ActionOutcome, ApiErrorKind, MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenDetails, TokenOptions,
+};
 use hivemind_api::rfc3339;
 use hivemind_core::ids::{PublicKey, SectionKind};
 use hivemind_core::role::RoleSpec;
@@ -11,6 +13,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions, TokenInfo};
 use hivemind_core::wire::command::{Refusal, check_token};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, check_ephemeral_token};
+use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::JoinTokenRequest;
@@ -18,7 +22,7 @@ use hivemind_runtime::enroll::JoinToken;
 use tokio::time::timeout_at;
 
 use super::changes::{created, created_or_dry_run, dry_run_result, parse_grants, revoke, revoke_result, view_for_dry_run};
-use super::lists::only_voters_know;
+use super::lists::query_as_voter;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, ResponseBody, Route};
@@ -31,13 +35,13 @@ const MAX_KINDS: usize = 16;
 const TOKEN: Parameter = Parameter::in_path("token", "The id of a join token.", &[Rule::Pattern("^[0-9a-f]{64}$")]);
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<Tokens>("/api/v1/tokens", "listTokens", "The join tokens; only voters know them")
+    Operation::read::<TokenDetails>("/api/v1/tokens", "listTokens", "The join tokens; only voters know them")
         .right(Right::Admin)
         .problems(PARTIAL_LIST_PROBLEMS)
         .expert(Expert::Voter)
         .handled_by(|request| Box::pin(tokens(request))),
     Operation::voter_change::<NewToken>("/api/v1/tokens", "createToken", "Create a join token; it is shown only once")
-        .required_json::<TokenBody>()
+        .required_json::<TokenOptions>()
         .response(ResponseBody::Json(created_or_dry_run::<NewToken>))
         .handled_by(|request| Box::pin(create_token(request))),
     Operation::voter_change::<RevokeResult>("/api/v1/tokens/{token}/revoke", "revokeToken", "Revoke a join token")
@@ -47,7 +51,8 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let known_tokens = known_tokens(request, &view).await?;
+    let (known_tokens, ephemeral) =
+        query_as_voter(request, &view, "the join tokens", |queries| queries.tokens().zip(queries.ephemeral_tokens())).await?;
     let token = |TokenInfo { id, token }: TokenInfo| Token {
         id: id.to_string(),
         label: token.label.to_string(),
@@ -59,7 +64,11 @@ async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
         expires: rfc3339(token.expires),
         uses_left: token.uses,
     };
-    let body = Tokens { tokens: known_tokens.into_iter().map(token).collect() };
+    let detail = |known: TokenInfo| {
+        let forget_after = ephemeral.get(&known.id).copied();
+        MaybeEphemeral::new(token(known), forget_after)
+    };
+    let body = TokenDetails::new(known_tokens.into_iter().map(detail).collect());
     request.respond(&view, &body)
 }
 
@@ -69,12 +78,15 @@ fn section_kinds(role: &RolePermissions) -> RoleSectionKinds {
 }
 
 async fn known_tokens(request: &RequestContext, view: &View) -> Result<Vec<TokenInfo>, ApiError> {
-    let known_tokens = timeout_at(request.deadline, request.app.handle.tokens()).await.ok().flatten();
-    known_tokens.ok_or_else(|| only_voters_know(view, "the join tokens"))
+    query_as_voter(request, view, "the join tokens", |queries| queries.tokens()).await
 }
 
 async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
-    let TokenBody { label, roles, publishes, subscribes, voter, grants, ttl_s, uses } = request.body()?;
+    let TokenOptions { label, roles, publishes, subscribes, voter, grants, ttl_s, uses, ephemeral, forget_after_s, .. } = request.body()?;
+    if forget_after_s.is_some() && !ephemeral {
+        return Err(ApiError::new(ApiErrorKind::Conflict, "only ephemeral hosts are forgotten; set `ephemeral`, or omit `forget_after_s`"));
+    }
+    let forget_after = ephemeral.then(|| forget_after_s.map_or(DEFAULT_FORGET_AFTER, Duration::from_secs));
     if let Some(duplicate) = roles.iter().enumerate().find_map(|(at, role)| roles[..at].contains(role).then_some(role)) {
         return Err(bad_body(format!("the role `{duplicate}` is listed more than once")));
     }
@@ -89,12 +101,20 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
     let spec = JoinTokenRequest { label: Label::new(&label).map_err(bad_body)?, permissions, ttl: Duration::from_secs(ttl_s), uses };
     if request.options.dry_run {
         check_token(&spec.permissions, spec.ttl, spec.uses).map_err(|refusal| refusal_error(request, &refusal))?;
+        if let Some(forget_after) = forget_after {
+            request.view()?.cluster_state.require_feature(Some(HOSTS_2)).map_err(|refusal| refusal_error(request, &refusal))?;
+            check_ephemeral_token(&spec.permissions, forget_after).map_err(|refusal| refusal_error(request, &refusal))?;
+        }
         return dry_run_result(request).await;
     }
-    let token: JoinToken = created(request, timeout_at(request.deadline, request.app.handle.create_token(spec)).await.ok())?;
+    let result = match forget_after {
+        Some(forget_after) => timeout_at(request.deadline, request.app.handle.create_ephemeral_token(spec, forget_after)).await,
+        None => timeout_at(request.deadline, request.app.handle.create_token(spec)).await,
+    };
+    let token: JoinToken = created(request, result.ok())?;
     let view = request.view_after_change()?;
     let id = token.id().to_string();
-    tracing::info!(token = id, label, uses, "created a join token over HTTP");
+    tracing::info!(token = id, label, uses, ephemeral, "created a join token over HTTP");
     request.respond(&view, &NewToken { id, token: token.line() })
 }
 

@@ -8,6 +8,7 @@ mod config_seqs;
 mod config_versions;
 mod dns_answers;
 mod durability;
+mod ephemeral_hosts;
 mod epoch_fence;
 mod event_history;
 mod event_order;
@@ -33,6 +34,8 @@ pub use config_seqs::ConfigSeqChecker;
 pub use config_versions::ConfigVersionChecker;
 pub use dns_answers::DnsAnswerChecker;
 pub use durability::{DurabilityChecker, Replicas};
+pub use ephemeral_hosts::EphemeralHostChecker;
+pub(crate) use ephemeral_hosts::is_admitted;
 pub use epoch_fence::{EpochFenceChecker, FrameEffect};
 pub use event_history::{CommittedEvent, EventHistory};
 pub use event_order::EventOrderChecker;
@@ -88,6 +91,8 @@ pub enum Invariant {
     S13,
     /// A fault that ends before its time limit changes no vote, copy, session or bound entry.
     S14,
+    /// An ephemeral host keeps its name for as long as promised. Afterwards its key is not a member, and its waiting runs never start.
+    S15,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.

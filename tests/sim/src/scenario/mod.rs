@@ -7,6 +7,7 @@ mod damaged_copy;
 mod damaged_files;
 mod deaf_host;
 mod delays;
+mod ephemeral;
 mod event;
 mod failing_logs;
 mod gray_failure;
@@ -109,6 +110,8 @@ pub enum Scenario {
     FailingLogs,
     /// Nodes pause for 1 to 60 s. A short pause must change no vote, copy or session.
     Pauses,
+    /// Ephemeral hosts crash, and return, are replaced or are forgotten. No new host may inherit a run.
+    Ephemeral,
     /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
     DamagedFiles,
     /// Large writes and many large reads cross slow links. All must succeed, and no body may be sent again and again.
@@ -157,6 +160,7 @@ impl Scenario {
             Scenario::DamagedCopy => "damaged-copy",
             Scenario::FailingLogs => "failing-logs",
             Scenario::Pauses => "pauses",
+            Scenario::Ephemeral => "ephemeral",
             Scenario::DamagedFiles => "damaged-files",
             Scenario::SlowLinks => "slow-links",
             Scenario::Watchers => "watchers",
@@ -188,7 +192,7 @@ impl Scenario {
     pub fn nodes(self, seed: u64) -> u32 {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
-            Scenario::DamagedFiles | Scenario::SlowLinks => SimRunOptions::MIN_NODES,
+            Scenario::DamagedFiles | Scenario::SlowLinks | Scenario::Ephemeral => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
             Scenario::Pauses => 10,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,
@@ -429,6 +433,7 @@ impl ScenarioRun<'_> {
             Scenario::DamagedCopy => self.run_damaged_copies(),
             Scenario::FailingLogs => self.run_failing_logs(),
             Scenario::Pauses => self.run_pauses(),
+            Scenario::Ephemeral => self.run_ephemeral_hosts(),
             Scenario::DamagedFiles => self.run_damaged_files(),
             Scenario::SlowLinks => self.run_slow_links(),
             Scenario::Watchers => self.run_watchers(),

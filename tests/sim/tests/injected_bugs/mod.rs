@@ -262,6 +262,12 @@ fn a_lasting_answer_to_a_short_pause_is_found() {
 }
 
 #[test]
+fn an_ephemeral_host_that_is_forgotten_early_or_inherits_a_run_is_found() {
+    assert_found_in(Scenario::Ephemeral, InjectedBug::ForgottenTooEarly, &[Invariant::S15]);
+    assert_found_in(Scenario::Ephemeral, InjectedBug::InheritedRuns, &[Invariant::S15]);
+}
+
+#[test]
 fn a_leader_with_a_hung_disk_is_found() {
     assert_found_in(Scenario::GrayFailure, InjectedBug::StuckDiskLeads, &[Invariant::L3]);
 }
