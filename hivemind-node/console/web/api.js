@@ -44,7 +44,7 @@ export async function redeem(secret) {
 /** The path of a resource. No part can lead to another one. @param {string[]} parts @param {Query} [query] */
 export const v1 = (parts, query) => withQuery(`api/v1/${parts.map(encodeURIComponent).join("/")}`, query);
 
-/** @param {string} path @param {RequestInit} options */
+/** @param {string} path @param {RequestInit} options @returns {Promise<Response>} */
 export async function send(path, options) {
   const headers = new Headers(options.headers);
   headers.set("prefer", "complete");
@@ -58,6 +58,9 @@ export async function send(path, options) {
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
+  // The node may have passed the request to a voter with 0.1.1, which does not know this parameter.
+  const withoutDown = path.replace(/\?down=true&?/, "?");
+  if (response.status === 400 && withoutDown !== path) return send(withoutDown, options);
   throw new ApiError(response.status, problem.detail ?? `The node has answered with the status ${response.status}.`);
 }
 

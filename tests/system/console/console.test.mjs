@@ -88,7 +88,7 @@ test("a host shows its version, labels and last contact, and its removal keeps t
   ];
   const voter = await cluster.daemon("eu1", "init", ...dns, "--set", "labels=rack=a70");
   t.after(voter.kill);
-  const { token } = JSON.parse(await voter.tool("--json", "token", "create", "--label", "fleet", "--uses", "5"));
+  const { token } = JSON.parse(await voter.tool("--json", "token", "create", "--label", "fleet", "--ephemeral", "--uses", "5"));
   const host = await cluster.daemon("edge1", "join", token, "--set", "labels=rack=a7");
   t.after(host.kill);
   await host.tool("service", "create", "My.Shop", "--port", "80");
@@ -104,6 +104,7 @@ test("a host shows its version, labels and last contact, and its removal keeps t
   await visit(page, "hosts?search=rack=a7");
   await see(row(page, "eu1"), version);
   await see(row(page, "edge1"), /^now$/);
+  await see(row(page, "edge1"), "ephemeral");
   await page.getByRole("link", { name: "rack=a7", exact: true }).click();
   await see(page, "Hosts with the label rack=a7");
   await row(page, "edge1").waitFor();
@@ -116,7 +117,8 @@ test("a host shows its version, labels and last contact, and its removal keeps t
   await confirm(page, page, "Remove host");
   await see(page, "No host matches");
   await visit(page, "access");
-  assert.deepEqual(await column(row(page, "fleet"), "Uses left"), ["4"]);
+  await see(row(page, "fleet"), "ephemeral");
+  assert.deepEqual(await column(row(page, "fleet"), "Uses left"), ["5"], "an ephemeral token gets the place back");
   assert.doesNotMatch(await voter.tool("members", "--all"), /edge1/);
   await confirm(page, row(page, "fleet"), "Revoke");
   await row(page, "fleet").waitFor({ state: "detached" });
@@ -124,8 +126,9 @@ test("a host shows its version, labels and last contact, and its removal keeps t
   assert.deepEqual(cluster.errors, []);
 });
 
-story("neither the version nor the zone of older hosts is guessed", "#/logs", async (page) => {
+story("older hosts still list their services, and neither their version nor their zone is guessed", "#/logs", async (page) => {
   const hosts = [{ name: "dns1", reachable: true, roles: ["dns_processor"], labels: [] }];
+  await page.route(/down=true/, (route) => route.fulfill({ status: 400, json: {} }));
   await page.route("**/targets*", (route) => route.fulfill({ json: { hosts: route.request().url().includes("after") ? [] : hosts } }));
   await visit(page, "hosts");
   await see(row(page, "dns1").locator("[data-label=Version]"), "unknown");
