@@ -71,6 +71,11 @@ impl Region {
         self.0.runs()
     }
 
+    /// See [`RegionState::session_count`].
+    pub fn session_count(&self) -> usize {
+        self.0.session_count()
+    }
+
     /// See [`RegionState::streams`].
     pub fn streams(&self) -> impl Iterator<Item = StreamStatus> {
         self.0.streams()

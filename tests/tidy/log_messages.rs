@@ -13,7 +13,7 @@ const SECTIONS: [(&str, &[&str]); 5] = [
     ("Warnings", &["tracing::warn!("]),
     ("Limits that were reached", &["Report::Limit("]),
     ("Damaged entries of the cache", &["Report::CacheDamaged("]),
-    ("Information", &["tracing::info!(", "Report::Phase("]),
+    ("Information", &["tracing::info!(", "tracing::event!(", "Report::Phase("]),
 ];
 /// The rest of the row of a new message.
 const UNEXPLAINED: &str = " UNEXPLAINED | |";

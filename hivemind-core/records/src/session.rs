@@ -73,6 +73,11 @@ fn key_of(id: SessionId) -> Subject {
 }
 
 impl RegionState {
+    /// The number of open sessions.
+    pub fn session_count(&self) -> usize {
+        self.sessions.as_ref().map_or(0, |sessions| sessions.0.len())
+    }
+
     fn terms(&self, id: SessionId) -> Option<Terms> {
         self.sessions.as_ref()?.0.get(&id).copied()
     }
@@ -103,7 +108,7 @@ impl RegionState {
     }
 
     fn check_session_count(&self, owner: Option<CredentialTie>) -> Result<(), RegionError> {
-        let all = self.sessions.as_ref().map_or(0, |sessions| sessions.0.len());
+        let all = self.session_count();
         if !self.is_paced && all >= MAX_UNOWNED_SESSIONS {
             return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_UNOWNED_SESSIONS as u64 });
         }

@@ -10,6 +10,7 @@ use hivemind_core::printable::{Printable, printable_lines};
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_supervisor::Supervisor;
 use tokio::task::spawn_blocking;
+use tracing::Level;
 use tracing::field::Field;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::field::MakeExt as _;
@@ -19,6 +20,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{Registry, registry, reload};
 
+use super::log_priority::LogOutput;
 use super::log_rate_limit::{LogRateLimit, WINDOW};
 use super::log_writer::LogWriter;
 use crate::settings_file::{LogFormat, LogLevel, LogTable};
@@ -46,8 +48,7 @@ impl LogHandle {
         let rate_limit = LogRateLimit::default();
         let writer = LogWriter::start(stderr())?;
         let (targets, filter) = reload::Layer::new(targets(settings.level));
-        let make_writer = writer.clone();
-        let lines = tracing_subscriber::fmt::layer().with_writer(move || make_writer.clone()).with_ansi(stderr().is_terminal());
+        let lines = tracing_subscriber::fmt::layer().with_writer(LogOutput::new(writer.clone())).with_ansi(stderr().is_terminal());
         // This fails only if the process has a log already.
         let _ = match settings.format {
             LogFormat::Text => {
@@ -120,8 +121,8 @@ impl LogHandle {
 /// Writes the last message of the process to standard error, but does not wait long if nothing reads it.
 pub(super) fn write_last_message(text: &str) {
     // Without another thread, the message is lost. The exit status remains.
-    if let Ok(mut writer) = LogWriter::start(stderr()) {
-        let _ = writer.write_all(printable_lines(text).as_bytes());
+    if let Ok(writer) = LogWriter::start(stderr()) {
+        let _ = LogOutput::new(writer.clone()).at(Level::ERROR).write_all(printable_lines(text).as_bytes());
         writer.wait_until_written(FLUSH_TIMEOUT);
     }
 }

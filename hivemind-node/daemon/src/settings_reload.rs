@@ -11,7 +11,7 @@ use hivemind_server::CertificateFiles;
 use thiserror::Error;
 
 use super::LogHandle;
-use crate::settings_file::{EffectiveSettings, NodeSettings, SettingsFileError};
+use crate::settings_file::{EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError};
 
 /// Why a reload failed. The old settings stay in effect.
 #[derive(Debug, Error)]
@@ -39,6 +39,7 @@ pub(super) struct RunningSettings {
     config: PathBuf,
     pub(super) settings: NodeSettings,
     certificate: Option<CertificateFiles>,
+    metrics_listen: Vec<MetricsAddress>,
     /// The value of each setting in TOML.
     values: BTreeMap<String, String>,
 }
@@ -58,6 +59,7 @@ impl RunningSettings {
             config: config.to_owned(),
             settings: started_with.settings,
             certificate: started_with.certificate,
+            metrics_listen: started_with.metrics_listen,
             values: by_path(started_with.values),
         }
     }
@@ -83,7 +85,8 @@ impl RunningSettings {
 
     fn needs_restart(&self, new: &EffectiveSettings) -> Vec<String> {
         let certificate = (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
-        self.settings.needs_restart(&new.settings).into_iter().chain(certificate).collect()
+        let metrics = (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
+        self.settings.needs_restart(&new.settings).into_iter().chain(certificate).chain(metrics).collect()
     }
 
     fn changes(&self, new: &EffectiveSettings) -> Reloaded {

@@ -14,6 +14,7 @@ pub mod enroll;
 mod feed;
 mod handle;
 mod legacy;
+pub mod measurements;
 mod node;
 mod problem_board;
 mod reconciler;

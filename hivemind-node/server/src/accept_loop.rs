@@ -92,7 +92,9 @@ async fn accept_until_stop(
             accepted = listener.accept() => match accepted {
                 Ok(connection) => {
                     app.counters.count_connection();
-                    let network = connection.client_ip().map(source_network);
+                    // Local programs have as many connections as with a listener on loopback.
+                    let limited_ip = connection.client_ip().filter(|ip| !(app.has_plain_loopback && ip.is_loopback()));
+                    let network = limited_ip.map(source_network);
                     // Further connections wait in the kernel's queue.
                     let slot = tokio::select! {
                         slot = limiter.admit(network) => slot,

@@ -25,6 +25,8 @@ use super::api_error::ApiError;
 use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::credential_uses::CredentialUses;
+use super::inquiry::Inquiries;
+use super::last_backup::LastBackup;
 use super::last_key_page::LastKeyPage;
 use super::open_connections::{OpenConnection, OpenConnections};
 use super::origin_check::is_forwarded;
@@ -87,6 +89,10 @@ pub(super) struct AppState {
     pub(super) shutdown: ShutdownSignal,
     /// Whether responses also have the names of version 96024b3.
     pub(super) has_former_names: bool,
+    /// Whether clients on loopback may use plain HTTP, although the main address has TLS.
+    pub(super) has_plain_loopback: bool,
+    pub(super) last_backup: Arc<LastBackup>,
+    pub(super) inquiries: Inquiries,
     /// `None` unless a daemon runs the server.
     pub(super) daemon: Option<mpsc::Sender<SettingsRequest>>,
     /// `None` unless `hivemind-lite` runs the server.
@@ -194,6 +200,9 @@ impl AppState {
             web_hooks,
             shutdown,
             has_former_names: false,
+            has_plain_loopback: false,
+            last_backup: Arc::default(),
+            inquiries: Inquiries::default(),
             daemon: None,
             rate_limiter: Mutex::new(RateLimiter::new(limits.requests_per_second, limits.request_burst)),
             settings,

@@ -20,7 +20,7 @@ use super::client_addr::{ClientAddr, UnixPeer};
 use super::counters::ConnectionRejection;
 use super::header_limits::PARSER_MARGIN;
 use super::request_pipeline::{IDLE_TIMEOUT, RequestPipeline};
-use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker};
+use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker, begins_handshake};
 use super::write_timeout::WriteTimeout;
 
 /// The bytes that the kernel keeps for a client that does not read. By default, it would keep megabytes for each connection.
@@ -80,6 +80,17 @@ async fn serve_tcp(
     let Some(handshaker) = tls else {
         return serve_http(Box::new(stream), ClientAddr::Tcp(client), pipeline, shutdown).await;
     };
+    if let Some(plain_client) = stream.local_addr().ok().and_then(|local| pipeline.plain_client(client, local)) {
+        let is_tls = tokio::select! {
+            is_tls = begins_handshake(&stream, pipeline.app().settings.limits.request_timeout) => is_tls,
+            () = shutdown.stopped() => return,
+        };
+        match is_tls {
+            Ok(true) => {}
+            Ok(false) => return serve_http(Box::new(stream), plain_client, pipeline, shutdown).await,
+            Err(_) => return,
+        }
+    }
     let negotiated = tokio::select! {
         negotiated = negotiate(stream, client, &pipeline, &handshaker) => negotiated,
         () = shutdown.stopped() => return,

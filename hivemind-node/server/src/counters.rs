@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use hivemind_runtime::measurements::Histogram;
+
 /// Why a connection was closed or rejected before its first HTTP request.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum ConnectionRejection {
@@ -36,6 +38,10 @@ impl ConnectionRejection {
 pub(super) struct HttpCounters {
     /// Responses by the first digit of their status.
     responses: [AtomicU64; 6],
+    /// The latencies of requests with a safe method.
+    pub(super) reads: Histogram,
+    /// The latencies of all other requests.
+    pub(super) writes: Histogram,
     connections: AtomicU64,
     streams: AtomicU64,
     /// Rejected connections by reason.

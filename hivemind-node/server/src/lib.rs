@@ -25,8 +25,11 @@ mod event_stream;
 mod forwarding;
 mod handler;
 mod header_limits;
+mod inquiry;
+mod last_backup;
 mod last_key_page;
 pub mod legacy;
+mod member_figures;
 mod open_connections;
 mod openapi;
 mod operation;
@@ -59,7 +62,7 @@ pub use app_state::raise_file_limit;
 pub use own_certificate::CertificateFiles;
 pub use routes::document;
 pub use server::{HttpBindError, HttpListener, HttpServer, web_hook_settings};
-pub use settings::{HttpLimits, HttpSettings, LiteNodes, SettingsRequest};
+pub use settings::{HttpLimits, HttpSettings, LateAddress, LiteNodes, SettingsRequest};
 pub use unix_socket::UnixSocketError;
 
 // Version 0.1.1 has exported these from here.

@@ -1,6 +1,7 @@
 //! The line of each request in the log. Changes and refusals go to the [audit log](hivemind_runtime::audit).
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, Uri};
@@ -8,13 +9,17 @@ use hivemind_core::cluster_state::SecretStatus;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::audit;
 use tokio::time::Instant;
+use tracing::Level;
 
 use crate::authorization::PresentedCredential;
 use crate::client_addr::ClientAddr;
+use crate::member_figures;
 use crate::operation::Operation;
 
 /// Longer paths are truncated in the log.
 const MAX_LOGGED_PATH: usize = 128;
+/// The stream with the syslog messages, which can include the log of this daemon.
+const MESSAGES_PATH: &str = "/api/v1/streams/events/";
 
 /// What a request may change.
 #[derive(Clone, Copy)]
@@ -70,6 +75,31 @@ impl<'a> RequestLog<'a> {
         }
     }
 
+    pub(super) fn elapsed(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    /// Whether the client has asked to wait for a change. Tools for Consul do so with `index`.
+    pub(super) fn asks_to_wait(&self) -> bool {
+        let mut parameters = self.uri.query().unwrap_or_default().split('&').filter_map(|parameter| parameter.split_once('='));
+        parameters.any(|(name, value)| matches!(name, "wait" | "index") && !matches!(value, "0" | "0s"))
+    }
+
+    /// Whether this is a successful step of a client that follows something. If that client reads the log, a line would cause its next request.
+    fn is_routine(&self) -> bool {
+        if !self.status.is_some_and(|status| status.is_success() || status == StatusCode::NOT_MODIFIED) {
+            return false;
+        }
+        let path = self.uri.path();
+        let in_messages = path.strip_prefix(MESSAGES_PATH);
+        match self.method {
+            Method::GET => self.asks_to_wait() || in_messages.is_some() || matches!(path, "/metrics" | member_figures::PATH),
+            // The readers of a consumer fetch and settle records with this method.
+            Method::POST => in_messages.is_some_and(|rest| rest.starts_with("consumers/")),
+            _ => false,
+        }
+    }
+
     pub(super) fn finish(mut self, status: StatusCode) {
         self.status = Some(status);
     }
@@ -80,8 +110,12 @@ impl Drop for RequestLog<'_> {
         let path = self.uri.path();
         macro_rules! write_line {
             ($target:expr) => {
-                tracing::info!(
+                write_line!($target, Level::INFO)
+            };
+            ($target:expr, $level:expr) => {
+                tracing::event!(
                     target: $target,
+                    $level,
                     id = %self.id,
                     client = %self.client,
                     method = %self.method,
@@ -98,6 +132,7 @@ impl Drop for RequestLog<'_> {
         let is_refused = matches!(self.status, Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::MISDIRECTED_REQUEST));
         // The rate limit counts each of these statements separately, so a flood of one kind cannot displace another kind.
         match self.mark.as_ref().and_then(|mark| mark.0.get()) {
+            _ if self.is_routine() => write_line!(module_path!(), Level::DEBUG),
             _ if is_refused && self.credential.is_some() => write_line!(audit::REFUSAL),
             _ if is_refused => write_line!(audit::REFUSAL),
             Some(Change::Cluster) if self.status.is_some_and(|status| status.is_client_error()) => write_line!(audit::CHANGE),

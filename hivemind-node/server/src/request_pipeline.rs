@@ -1,5 +1,6 @@
 //! The steps for every request: rate limit, header limits, `Host` and `Origin` checks, routing, response headers, counters and log.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +41,8 @@ pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(77);
 #[derive(Clone)]
 pub(super) enum Api {
     Own(TowerToHyperService<Router>),
+    /// Only metrics and health checks, for any client.
+    Metrics(TowerToHyperService<Router>),
     OfRole(Arc<Box<dyn RoleApi>>),
 }
 
@@ -67,6 +70,18 @@ impl RequestPipeline {
         &self.app
     }
 
+    /// The client of a TLS listener, if it may use plain HTTP at the address `local`. A wildcard listener also gets the connections to
+    /// loopback and to the addresses for plain HTTP.
+    pub(super) fn plain_client(&self, client: SocketAddr, local: SocketAddr) -> Option<ClientAddr> {
+        if !matches!(self.api, Api::Own(_)) {
+            None
+        } else if self.app.settings.plaintext.contains(&local) {
+            Some(ClientAddr::Plaintext(client))
+        } else {
+            Some(ClientAddr::Tcp(client)).filter(|client| self.app.has_plain_loopback && client.is_loopback())
+        }
+    }
+
     pub(super) fn connection(&self) -> &Arc<OpenConnection> {
         &self.slot.connection
     }
@@ -89,7 +104,7 @@ impl RequestPipeline {
         };
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
             response = match &self.api {
-                Api::Own(_) => error.write_to(response, &id),
+                Api::Own(_) | Api::Metrics(_) => error.write_to(response, &id),
                 Api::OfRole(api) => {
                     let mut refusal = api.refusal(error.status(), &error.detail).map(Body::from);
                     refusal.headers_mut().extend(error.retry_after.map(|seconds| (header::RETRY_AFTER, HeaderValue::from(seconds))));
@@ -107,6 +122,12 @@ impl RequestPipeline {
             response.headers_mut().insert(HeaderName::from_static("keep-alive"), HeaderValue::from_static(KEEP_ALIVE));
         }
         self.app.counters.count_response(response.status().as_u16());
+        // The duration of a wait says nothing about the speed of the node.
+        if !log.asks_to_wait() {
+            let counters = &self.app.counters;
+            let latencies = if method.is_safe() { &counters.reads } else { &counters.writes };
+            latencies.record(log.elapsed());
+        }
         log.finish(response.status());
         let headers = response.headers_mut();
         // A response that another member has sent keeps its id, which is in its body and in the log of that member.
@@ -126,7 +147,7 @@ impl RequestPipeline {
     /// Finds the credential of a request, and notes its use.
     fn identify(&self, head: &Parts) -> Option<PresentedCredential> {
         let of_role = match &self.api {
-            Api::Own(_) => None,
+            Api::Own(_) | Api::Metrics(_) => None,
             Api::OfRole(api) => api.secret(head),
         };
         let secret = of_role.as_deref().or_else(|| bearer(&head.headers))?;
@@ -152,6 +173,10 @@ impl RequestPipeline {
         if request.headers().contains_key(REVISION_HEADER) && request.headers().contains_key("webhook-id") {
             return Err(ApiError::new(ApiErrorKind::Forbidden, "a web-hook cannot call hivemind; use the port of your program"));
         }
+        // Prometheus may know this host by any name, which a file for all hosts cannot list.
+        if matches!(self.api, Api::Metrics(_)) {
+            return Ok(());
+        }
         let settings = &self.app.settings;
         // With TLS and without anonymous access, a foreign web page cannot read anything.
         let is_anonymous_loopback = client.is_loopback() && (is_of_role || settings.tls.is_none() || settings.anonymous != Anonymous::None);
@@ -163,7 +188,7 @@ impl RequestPipeline {
 
     async fn route(&self, client: ClientAddr, credential: Option<&PresentedCredential>, request: Request<Incoming>) -> Response {
         let router = match &self.api {
-            Api::Own(router) => router,
+            Api::Own(router) | Api::Metrics(router) => router,
             Api::OfRole(api) => {
                 return Box::pin(role_requests::handle(&***api, &self.app, &self.slot, client, credential, request.map(Body::new)))
                     .await
@@ -171,7 +196,9 @@ impl RequestPipeline {
             }
         };
         #[cfg(feature = "console")]
-        if let Some(file) = hivemind_console::respond(request.method(), request.uri().path(), accepts(request.headers(), "text/html")) {
+        if matches!(self.api, Api::Own(_))
+            && let Some(file) = hivemind_console::respond(request.method(), request.uri().path(), accepts(request.headers(), "text/html"))
+        {
             return file.map(Body::from);
         }
         let mut request = request.map(Body::new);

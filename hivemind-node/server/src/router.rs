@@ -33,10 +33,23 @@ use super::{response, routes};
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
-/// A router for all routes. Other paths and methods get a problem as the response.
-pub(super) fn router(app: Arc<AppState>) -> Router {
+/// A router for all routes.
+pub(super) fn router(app: &Arc<AppState>) -> Router {
+    let of_members = routes::use_reports::ROUTES.iter().chain(routes::metrics::MEMBER_ROUTES);
+    let of_lite = routes::lite::ROUTES.iter().filter(|_| app.lite.is_some());
+    router_of(app, &mut routes::all().chain(of_members).chain(of_lite), "this path does not exist; /openapi.json lists all paths")
+}
+
+/// A router for the listener for metrics.
+pub(super) fn metrics_router(app: &Arc<AppState>) -> Router {
+    let mut routes = routes::metrics::OPEN_ROUTES.iter().chain(routes::health::ROUTES);
+    router_of(app, &mut routes, "this port has only /metrics, /healthz and /readyz; the API is at the address in `http.listen`")
+}
+
+/// Other paths get a problem with the text `no_route`, and other methods get one too.
+fn router_of(app: &Arc<AppState>, routes: &mut dyn Iterator<Item = &'static Route>, no_route: &'static str) -> Router {
     let mut router = Router::new();
-    for route in routes::all().chain(routes::use_reports::ROUTES).chain(routes::lite::ROUTES.iter().filter(|_| app.lite.is_some())) {
+    for route in routes {
         let filter = match route.operation.method {
             Method::Get => MethodFilter::GET,
             Method::Post => MethodFilter::POST,
@@ -44,11 +57,11 @@ pub(super) fn router(app: Arc<AppState>) -> Router {
             Method::Delete => MethodFilter::DELETE,
             Method::Options => MethodFilter::OPTIONS,
         };
-        let app = Arc::clone(&app);
+        let app = Arc::clone(app);
         router = router.route(route.operation.path, on(filter, move |request| handle(route, app, request)));
     }
     router
-        .fallback(|| async { ApiError::new(ApiErrorKind::NoRoute, "this path does not exist; /openapi.json lists all paths") })
+        .fallback(move || async move { ApiError::new(ApiErrorKind::NoRoute, no_route) })
         .method_not_allowed_fallback(|| async {
             ApiError::new(ApiErrorKind::Method, "this path supports only the methods in the header `Allow`")
         })

@@ -1,7 +1,7 @@
 //! The HTTP server of a node.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -23,9 +23,10 @@ use tokio::time::timeout;
 use super::accept_loop::{Listener, accept_connections};
 use super::app_state::{AppState, ShutdownSignal};
 use super::credential_uses::CredentialUses;
+use super::last_backup::LastBackup;
 use super::own_certificate::CertificateFiles;
-use super::router::router;
-use super::settings::{HttpSettings, LiteNodes, SettingsRequest};
+use super::router::{metrics_router, router};
+use super::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
 use super::tls::TlsHandshaker;
 use super::unix_socket::{UnixSocket, UnixSocketError};
 use super::{end_dates, use_reports};
@@ -62,6 +63,11 @@ pub struct HttpListener {
     listener: TcpListener,
     socket: Option<UnixSocket>,
     plaintext: Vec<TcpListener>,
+    has_plain_loopback: bool,
+    /// `None` if another listener gets the connections to loopback.
+    loopback: Option<TcpListener>,
+    metrics_addresses: Vec<Box<dyn LateAddress>>,
+    last_backup: Arc<LastBackup>,
     settings: HttpSettings,
     has_former_names: bool,
     daemon: Option<mpsc::Sender<SettingsRequest>>,
@@ -89,14 +95,26 @@ impl HttpListener {
         };
         let listener = listen(address).map_err(bind_error(address))?;
         let address = listener.local_addr().map_err(bind_error(address))?;
-        let plaintext = settings.plaintext.iter().map(|&address| listen_early(address).map_err(bind_error(address)));
-        let plaintext: Vec<_> = plaintext.collect::<Result<_, _>>()?;
-        let bound = plaintext.iter().filter_map(|listener| listener.local_addr().ok()).collect();
+        let mut plaintext = Vec::new();
+        let mut bound = Vec::new();
+        for &trusted in &settings.plaintext {
+            if covers(address, trusted) {
+                bound.push(trusted);
+                continue;
+            }
+            let listener = listen_early(trusted).map_err(bind_error(trusted))?;
+            bound.push(listener.local_addr().map_err(bind_error(trusted))?);
+            plaintext.push(listener);
+        }
         let settings = HttpSettings { listen: address, plaintext: bound, ..settings };
         Ok(HttpListener {
             listener,
             socket: None,
             plaintext,
+            has_plain_loopback: false,
+            loopback: None,
+            metrics_addresses: Vec::new(),
+            last_backup: Arc::default(),
             settings,
             has_former_names: false,
             daemon: None,
@@ -114,6 +132,29 @@ impl HttpListener {
     /// [`UnixSocketError`].
     pub fn with_socket(self, path: &Path) -> Result<Self, UnixSocketError> {
         Ok(HttpListener { socket: Some(UnixSocket::bind(path)?), ..self })
+    }
+
+    /// If the main address is for other machines, also serves plain HTTP on the same port of 127.0.0.1.
+    #[must_use]
+    pub fn with_plain_loopback(mut self) -> Self {
+        let main = self.settings.listen;
+        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, main.port()));
+        self.has_plain_loopback = accepts_remote_clients(main);
+        if self.has_plain_loopback && !covers(main, local) && !self.settings.plaintext.contains(&local) {
+            match listen(local) {
+                Ok(listener) => self.loopback = Some(listener),
+                // The settings do not name this address, so another node or a proxy may rightly have it.
+                Err(error) => tracing::warn!("cannot serve plain HTTP on {local}: {error}"),
+            }
+        }
+        self
+    }
+
+    /// Also serves metrics and health checks at this address, with plain HTTP and for any client. It is a problem until it can be bound.
+    #[must_use]
+    pub fn with_metrics_at(mut self, address: impl LateAddress + 'static) -> Self {
+        self.metrics_addresses.push(Box::new(address));
+        self
     }
 
     /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had. Default: no.
@@ -134,12 +175,13 @@ impl HttpListener {
         HttpListener { lite, ..self }
     }
 
-    /// Keeps the timeline and the last uses of credentials in this data folder. Otherwise, they are only in memory.
+    /// Keeps the timeline, the last uses of credentials and the time of the last backup in this data folder. Otherwise, they are only in memory.
     #[must_use]
     pub fn with_data_dir(self, folder: &Path) -> Self {
         HttpListener {
             journal: Arc::new(Journal::open(folder.join(JOURNAL_FILE))),
             credential_uses: Arc::new(CredentialUses::open(folder)),
+            last_backup: Arc::new(LastBackup::open(folder)),
             ..self
         }
     }
@@ -162,6 +204,8 @@ impl HttpListener {
         let (stop, shutdown) = watch::channel(false);
         let mut app = AppState::new(handle.clone(), self.settings, web_hooks, self.journal, tasks.clone(), ShutdownSignal(shutdown));
         app.has_former_names = self.has_former_names;
+        app.has_plain_loopback = self.has_plain_loopback;
+        app.last_backup = self.last_backup;
         app.daemon = self.daemon;
         app.lite = self.lite;
         app.credential_uses = self.credential_uses;
@@ -174,16 +218,21 @@ impl HttpListener {
         tasks.spawn(record_history(Arc::clone(&app)));
         // It has a supervisor.
         tasks.spawn(report_services(Arc::clone(&app)));
-        let router = Api::Own(TowerToHyperService::new(router(Arc::clone(&app))));
+        let router = Api::Own(TowerToHyperService::new(router(&app)));
         if let Some(api) = app.handle.role_handle::<Box<dyn RoleApi>>() {
             for address in api.addresses().0 {
                 // It has a supervisor when it has the address.
                 tasks.spawn(serve_role(Arc::clone(&app), Arc::clone(&api), *address));
             }
         }
+        for address in self.metrics_addresses {
+            // It has a supervisor when it has the address.
+            tasks.spawn(serve_metrics(Arc::clone(&app), address));
+        }
         let limits = app.settings.limits;
         let tls = app.settings.tls.clone().map(|config| TlsHandshaker::new(config, limits.handshakes, limits.request_timeout));
         let others = self.plaintext.into_iter().map(Listener::Plaintext).chain(self.socket.map(Listener::Unix));
+        let others = others.chain(self.loopback.map(|listener| Listener::Tcp(listener, None)));
         for listener in others.chain([Listener::Tcp(self.listener, tls), Listener::Members(tunnels)]) {
             // It has a supervisor.
             tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone()));
@@ -205,21 +254,49 @@ async fn report_services(app: Arc<AppState>) {
     }
 }
 
-/// Serves the API of a role as soon as its address is free. Beyond loopback it has TLS, unless the server has plain HTTP on that IP address.
-async fn serve_role(app: Arc<AppState>, api: Arc<Box<dyn RoleApi>>, address: SocketAddr) {
-    let (mut shutdown, HttpSettings { plaintext, limits, .. }) = (app.shutdown.clone(), &app.settings);
-    let is_plaintext = accepts_remote_clients(address) && plaintext.iter().any(|trusted| trusted.ip() == address.ip());
-    let socket = loop {
-        let bound = if is_plaintext { listen_early(address) } else { listen(address) };
-        let problem =
-            bound.as_ref().err().map(|error| format!("cannot listen on {address}: {error}; free it, or change {}", api.addresses().1));
-        app.handle.set_problems_of(&format!("API at {address}"), ProblemKind::Role, problem);
+/// Whether a wildcard listener gets the connections to `address`. The kernel then refuses a second listener there.
+fn covers(listener: SocketAddr, address: SocketAddr) -> bool {
+    listener.ip().is_unspecified() && listener.port() == address.port() && listener.is_ipv4() == address.is_ipv4()
+}
+
+/// Calls `bind` until it succeeds. Meanwhile, its error is a problem of this part of the node. `None` if the server stops first.
+async fn bind_when_possible(
+    app: &AppState,
+    part: &str,
+    kind: ProblemKind,
+    bind: impl Fn() -> Result<TcpListener, String>,
+) -> Option<TcpListener> {
+    let mut shutdown = app.shutdown.clone();
+    loop {
+        let bound = bind();
+        app.handle.set_problems_of(part, kind, bound.as_ref().err().cloned());
         match bound {
-            Ok(socket) => break socket,
-            Err(_) if timeout(Duration::from_secs(1), shutdown.stopped()).await.is_ok() => return,
+            Ok(socket) => return Some(socket),
+            Err(_) if timeout(Duration::from_secs(1), shutdown.stopped()).await.is_ok() => return None,
             Err(_) => {}
         }
+    }
+}
+
+async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
+    let bind = || {
+        let address = address.find().map_err(|error| format!("cannot serve metrics: {error}; change http.metrics_listen"))?;
+        listen(address).map_err(|error| format!("cannot serve metrics on {address}: {error}; free it, or change http.metrics_listen"))
     };
+    let Some(socket) = bind_when_possible(&app, &format!("metrics at {address:?}"), ProblemKind::Settings, bind).await else { return };
+    let api = Api::Metrics(TowerToHyperService::new(metrics_router(&app)));
+    accept_connections(Listener::Plaintext(socket), app, api).await;
+}
+
+/// Serves the API of a role as soon as its address is free. Beyond loopback it has TLS, unless the server has plain HTTP on that IP address.
+async fn serve_role(app: Arc<AppState>, api: Arc<Box<dyn RoleApi>>, address: SocketAddr) {
+    let HttpSettings { plaintext, limits, .. } = &app.settings;
+    let is_plaintext = accepts_remote_clients(address) && plaintext.iter().any(|trusted| trusted.ip() == address.ip());
+    let bind = || {
+        let bound = if is_plaintext { listen_early(address) } else { listen(address) };
+        bound.map_err(|error| format!("cannot listen on {address}: {error}; free it, or change {}", api.addresses().1))
+    };
+    let Some(socket) = bind_when_possible(&app, &format!("API at {address}"), ProblemKind::Role, bind).await else { return };
     let config = || app.settings.tls.clone().unwrap_or_else(|| crate::tls::server_config(app.handle.certificate_resolver()));
     let tls = accepts_remote_clients(address).then(|| TlsHandshaker::new(config(), limits.handshakes, limits.request_timeout));
     accept_connections(if is_plaintext { Listener::Plaintext(socket) } else { Listener::Tcp(socket, tls) }, app, Api::OfRole(api)).await;

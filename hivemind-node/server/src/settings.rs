@@ -85,6 +85,15 @@ pub enum SettingsRequest {
     },
 }
 
+/// An address to listen on, which the machine may get only after the start of the server.
+pub trait LateAddress: std::fmt::Debug + Send + Sync {
+    /// Looks for the address now.
+    ///
+    /// # Errors
+    /// A message for the user.
+    fn find(&self) -> Result<SocketAddr, String>;
+}
+
 /// The nodes of `hivemind-lite`, for the buttons in its console.
 pub trait LiteNodes: Send + Sync {
     /// The actions that are possible now, by the name of the node.

@@ -50,6 +50,13 @@ pub(super) enum TlsHandshakeError {
     TooMany,
 }
 
+/// Waits for the first byte of a client, and leaves it in the stream.
+pub(super) async fn begins_handshake(stream: &TcpStream, limit: Duration) -> Result<bool, TlsHandshakeError> {
+    let mut first = [0];
+    timeout(limit, stream.peek(&mut first)).await.map_err(|_| TlsHandshakeError::Timeout)??;
+    Ok(first == [TLS_HANDSHAKE])
+}
+
 /// The protocol of an accepted connection.
 pub(super) enum Negotiated {
     /// TLS, after a successful handshake.
@@ -75,10 +82,8 @@ impl TlsHandshaker {
     /// Performs a handshake. The timeout includes the wait for a slot.
     pub(super) async fn negotiate(&self, stream: TcpStream) -> Result<Negotiated, TlsHandshakeError> {
         let handshake = async {
-            let mut first = [0];
             // A silent client does not take a slot.
-            timeout(FIRST_BYTE_TIMEOUT, stream.peek(&mut first)).await.map_err(|_| TlsHandshakeError::Timeout)??;
-            if first != [TLS_HANDSHAKE] {
+            if !begins_handshake(&stream, FIRST_BYTE_TIMEOUT).await? {
                 return Ok(Negotiated::Plaintext(stream));
             }
             let client = source_network(stream.peer_addr()?.ip());

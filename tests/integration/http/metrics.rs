@@ -3,6 +3,8 @@
 use hivemind_node::http::model::Status;
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::get;
+use hivemind_test_support::wait::within;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 #[tokio::test]
 async fn the_metrics_show_the_state_of_the_node() {
@@ -28,4 +30,16 @@ async fn the_metrics_show_the_state_of_the_node() {
     let certificate = status.certificate.expect("the node has a certificate");
     assert_eq!(until, Some(certificate.expires_ms / 1_000));
     assert!(!certificate.renewal_overdue && certificate.expires.ends_with('Z'), "{certificate:?}");
+}
+
+#[tokio::test]
+async fn a_member_that_is_not_a_voter_gets_no_figures_of_another_one() {
+    let cluster = Cluster::bootstrap(loopback()).await;
+    let host = cluster.host("web1", 80).await;
+    let view = cluster.voter.handle().view().unwrap();
+    let mut tunnel = host.handle().open_single_tunnel(view.member(view.node).unwrap()).await.unwrap();
+    tunnel.stream.write_all(b"GET /members/figures HTTP/1.1\r\nConnection: close\r\n\r\n").await.unwrap();
+    let mut status = [0; 12];
+    within("an answer", tunnel.stream.read_exact(&mut status)).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 403");
 }

@@ -6,6 +6,7 @@ use hivemind_api::model::FailedHosts;
 use hivemind_node::http::model::{MemberState, Members, Problems, Services, Status};
 use hivemind_test_support::blocking_http::{get, until};
 use hivemind_test_support::lite::{Hosts, Lite};
+use hivemind_test_support::wait;
 
 const WEB: &str = "addresses = ['10.0.0.1']\n[[service]]\nname = 'web'\nport = 80\n";
 
@@ -24,6 +25,15 @@ fn voter1_serves_the_api_while_it_runs() {
     lite.type_and_expect("kill web2", "killed web2");
     let gone = |members: &Members| members.members.iter().all(|one| one.name != "web2" || one.state == MemberState::Unreachable);
     until(at, "/api/v1/members", gone);
+    let series = [
+        r#"hivemind_host_down{host="web2",ephemeral="false"} 1"#,
+        r#"hivemind_service_instances{service="web",state="down"} 1"#,
+        r#"hivemind_group_tolerated_failures{group="global"} 1"#,
+        r#"hivemind_disk_free_bytes{host="voter1"} "#,
+    ];
+    let is_unknown = |line: &str| line.starts_with("hivemind_unknown") && line.ends_with(" 1");
+    let is_complete = |text: &String| series.iter().all(|one| text.contains(one)) && !text.lines().any(is_unknown);
+    wait::until(|| get(at, "/metrics").unwrap(), || get(at, "/metrics").filter(is_complete));
 
     hosts.write("web3.toml", "addresses = 1\n");
     let has_file_error = |list: &Problems| list.problems.iter().any(|one| one.problem.message.contains("web3.toml:1"));

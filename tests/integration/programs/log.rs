@@ -1,7 +1,8 @@
-//! The daemon's log: no secrets, request ids, rate limit and JSON format.
+//! The daemon's log: no secrets, request ids, rate limit, priorities and JSON format.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use data_encoding::{BASE64_MIME_PERMISSIVE, BASE64_NOPAD, BASE64URL_NOPAD, HEXLOWER, HEXUPPER};
@@ -200,4 +201,43 @@ fn a_log_that_is_not_read_stops_neither_the_node_nor_its_end() {
     assert!(metrics.contains("\nhivemind_log_dropped_lines_total 0\n"), "the lines wait: {metrics}");
     daemon.signal(Signal::TERM);
     daemon.wait();
+}
+
+#[test]
+fn following_the_messages_causes_no_message() {
+    let (voter, port) = new_voter();
+    let daemon = voter.start_daemon();
+    for stream in ["events", "orders"] {
+        voter.hivemind(&["stream", "create", stream]).success();
+        voter.hivemind_with_input(&["stream", "append", stream, "eu1.event.test.a"], "1").success();
+        voter.hivemind(&["stream", "watch", stream, "--consumer", "reader", "--ack", "--count", "1"]).success();
+    }
+    for path in ["/api/v1/streams/events/records?from=start", "/api/v1/streams/orders/records?from=start&wait=10s", "/metrics"] {
+        assert!(get(port, path, "X-Request-Id: routine\r\n").starts_with("HTTP/1.1 200 "), "{path}");
+    }
+    get(port, "/api/v1/streams/events/records?wait=10s", "X-Request-Id: refused\r\nAuthorization: Bearer wrong\r\n");
+    let log = daemon.stop();
+    assert!(!log.contains("id=routine") && !log.contains("events/consumers/reader/fetch"), "{log}");
+    assert!(log.contains("id=refused") && log.contains("orders/consumers/reader/fetch"), "{log}");
+}
+
+#[test]
+fn only_the_journal_gets_the_priority_of_each_line() {
+    let (voter, _) = new_voter();
+    let file = std::fs::File::create(voter.path("log")).unwrap().metadata().unwrap();
+    let journal = format!("{}:{}", file.dev(), file.ino());
+    let mut inherited = voter.spawn_daemon(&[("JOURNAL_STREAM", "1:1")]);
+    assert!(!inherited.wait_for_log("is a member").starts_with('<'));
+    inherited.stop();
+
+    let mut daemon = voter.spawn_daemon(&[("JOURNAL_STREAM", &journal)]);
+    assert!(daemon.wait_for_log("is a member").starts_with("<6>"));
+    voter.edit_settings("# metrics_listen = []", "metrics_listen = ['127.0.0.1']");
+    daemon.signal(Signal::HUP);
+    assert!(daemon.wait_for_log("to apply: http.metrics_listen").starts_with("<4>"));
+    daemon.stop();
+
+    voter.write_settings("wrong = 1");
+    let mut failed = voter.spawn_daemon(&[("JOURNAL_STREAM", &journal)]);
+    assert!(failed.wait_for_log("wrong").starts_with("<3>"));
 }

@@ -35,6 +35,7 @@ mod lost_responses;
 mod man_pages;
 mod many_readers;
 mod membership;
+mod metrics;
 mod problems;
 mod protection;
 mod purge;

@@ -67,11 +67,28 @@ fn the_reference_of_metrics_is_up_to_date() {
     host.hivemind(&["consumer", "create", "orders", "billing"]).success();
     // The DNS server then copies the table of the registry.
     host.hivemind(&["app", "set", "shop", "{}"]).success();
+    let web = Host::new();
+    web.join(&[&host.create_token(&[])], "web1").success();
+    let web_daemon = web.start_daemon();
+    web.hivemind(&["service", "create", "web", "--port", "80"]).success();
+    host.poll(&["services"], |list: &Value| list["services"][0]["name"] == "web");
+    web_daemon.kill();
 
     // These appear later, or are left out while the node is busy.
-    let late_samples = ["\nhivemind_consumer_lag{", "\nhivemind_table_copy_bytes{", "\nhivemind_region_term{"];
+    let late_samples = [
+        "\nhivemind_consumer_lag{",
+        "\nhivemind_table_copy_bytes{",
+        "\nhivemind_region_term{",
+        "\nhivemind_host_down{",
+        "\nhivemind_host_problems{",
+        "\nhivemind_service_lost{",
+        "\nhivemind_group_voters{",
+    ];
     let read = || send(&host, "GET", "/metrics", "");
     let metrics = until(read, || Some(read()).filter(|text| late_samples.iter().all(|sample| text.contains(sample))));
+
+    let series = metrics.lines().filter(|line| line.starts_with("hivemind_") || line.starts_with("process_")).count();
+    assert!(series < 350, "the page states a limit for a node, but even this small cluster has {series} series");
 
     let rows: BTreeSet<String> = metrics.split("# HELP ").skip(1).map(metric_row).collect();
     let page = format!("| metric | type | labels | meaning |\n|---|---|---|---|\n{}", String::from_iter(rows));

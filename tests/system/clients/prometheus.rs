@@ -1,9 +1,11 @@
-//! Prometheus finds its targets through the HTTP API, and accepts the metrics.
+//! Prometheus finds its targets through the HTTP API, and accepts the metrics and the alert rules.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use hivemind_test_support::cluster::{Cluster, loopback};
+use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::http::get;
 use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
@@ -72,4 +74,27 @@ async fn metrics_are_valid_for_prometheus() {
     child.stdin.take().unwrap().write_all(response.body.as_bytes()).unwrap();
     let output = child.timed_output();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
+fn each_alert_passes_its_test_and_is_in_the_manual() {
+    let mut promtool = Command::new("promtool");
+    promtool.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/system/clients"));
+    CommandOutput::new(&promtool.args(["test", "rules", "alert_tests.yml", "backup_alert_tests.yml"]).timed_output().unwrap()).success();
+
+    let tests = concat!(include_str!("alert_tests.yml"), include_str!("backup_alert_tests.yml"));
+    let rules = include_str!("../../../hivemind-node/packaging/monitoring/alerts.yml");
+    let manual = include_str!("../../../docs/reference/metrics.md");
+    let names_after = |text: &'static str, start: &str| -> BTreeSet<&str> {
+        text.split(start).skip(1).filter_map(|rest| rest.split(|c: char| !c.is_alphanumeric() && c != '_').next()).collect()
+    };
+    let alerts = names_after(rules, "- alert: Hivemind");
+    assert_eq!(alerts.len(), rules.matches("- alert:").count());
+    assert_eq!(alerts, names_after(tests, "alertname=\"Hivemind"));
+    assert_eq!(alerts, names_after(manual, "| `Hivemind"));
+    // The tests invent their series, so they would pass with a metric that no node has.
+    let exported = names_after(manual, "| `hivemind_");
+    for metric in names_after(rules, "hivemind_") {
+        assert!(exported.contains(metric.trim_end_matches("_bucket")), "{metric}");
+    }
 }

@@ -39,7 +39,7 @@ fn append_large(host: &Host) -> CommandOutput {
 }
 
 /// Fills the disk until this many MiB are free.
-fn leave_free(host: &Host, mib: u64) {
+pub(crate) fn leave_free(host: &Host, mib: u64) {
     let data = host.data_dir();
     host.namespaces.sh(&format!("rm -f {data}/ballast; fallocate -l $(($(stat -f -c '%a * %S' {data}) - {})) {data}/ballast", mib << 20));
 }

@@ -8,7 +8,7 @@ use hivemind_test_support::time_limit::TimedChild as _;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
-const FILES: [&str; 23] = [
+const FILES: [&str; 25] = [
     "/usr/bin/hivemind",
     "/usr/bin/hivemind-node",
     "/usr/bin/hivemind-lite",
@@ -21,6 +21,8 @@ const FILES: [&str; 23] = [
     "/usr/lib/systemd/system/hivemind-nginx.service",
     "/usr/lib/sysusers.d/hivemind.conf",
     "/usr/share/hivemind/nginx.conf.j2",
+    "/usr/share/hivemind/alerts.yml",
+    "/usr/share/hivemind/dashboard.json",
     "/usr/share/doc/hivemind/copyright",
     "/usr/share/doc/hivemind/changelog.Debian.gz",
     "/usr/share/doc/hivemind/README.md",

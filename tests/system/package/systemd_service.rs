@@ -72,6 +72,7 @@ fn systemd_starts_reloads_restarts_and_revives_the_service() {
     assert_ne!(machine.run("systemctl start hivemind").status, 0);
     let property = |name| machine.sh(&format!("systemctl show hivemind --property {name} --value"));
     assert_eq!((property("ActiveState"), property("ExecMainStatus")), ("failed\n".to_owned(), "7\n".to_owned()), "no further restart");
+    run(&machine, "journalctl --sync; journalctl --unit hivemind --priority err --output cat | grep '^hivemind-node: '");
 
     machine.sh("dpkg --purge hivemind");
     assert_eq!(machine.sh("ls -d /etc/hivemind /var/lib/hivemind /run/hivemind 2>/dev/null || true"), "");

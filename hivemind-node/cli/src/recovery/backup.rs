@@ -9,6 +9,7 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::machine::Backup;
 use hivemind_core::wire::feature::RECORDS_3;
 use serde::Serialize;
+use serde::de::IgnoredAny;
 
 use super::backup_encryption::EncryptionArgs;
 use super::backup_series::{path_in_series, surplus};
@@ -133,6 +134,11 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         keep_former(path, printer)?;
     }
     let bytes = partial.save_as(path)?;
+    if args.copy.is_none()
+        && let Err(error) = client.post::<IgnoredAny>("/api/v1/backup/saved", &()).await
+    {
+        printer.note(&format!("the backup is complete, but the metrics may not show it: {}", error.message().unwrap_or_default()));
+    }
     let saved = SavedBackup {
         file: path.display().to_string(),
         bytes,

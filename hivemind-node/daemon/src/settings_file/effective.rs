@@ -15,6 +15,7 @@ use super::address_search::AddressSearch;
 use super::assignment::Assignment;
 use super::error::SettingsFileError;
 use super::found::Found;
+use super::metrics_address::MetricsAddress;
 use super::node_settings::{NodeSettings, read_address_choices, read_seeds, read_settings};
 use super::schema::TOKEN_FILE;
 use super::sources::{KEPT_FILE, SettingsSources};
@@ -29,6 +30,7 @@ pub struct EffectiveSettings {
     pub token_file: PathBuf,
     /// The operator's own certificate for HTTPS.
     pub certificate: Option<CertificateFiles>,
+    pub(crate) metrics_listen: Vec<MetricsAddress>,
     /// Each setting with its origin.
     pub values: Vec<DaemonSetting>,
     /// Why the name or an address was not found. That can change, for example when the network is up.
@@ -70,9 +72,10 @@ impl EffectiveSettings {
             document.reject("http.key", "it needs `http.certificate`; set both, or neither");
         }
         let certificate = certificate.map(|certificate| CertificateFiles { key: key.unwrap_or_else(|| certificate.clone()), certificate });
+        let metrics_listen = document.get("http.metrics_listen", MetricsAddress::read_list).unwrap_or_default();
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
-        Ok(EffectiveSettings { settings, token_file, certificate, values, missing, found, search })
+        Ok(EffectiveSettings { settings, token_file, certificate, metrics_listen, values, missing, found, search })
     }
 
     /// Fails if the name or an address is missing.

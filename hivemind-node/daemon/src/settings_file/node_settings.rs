@@ -12,7 +12,6 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 use hivemind_core::wire::command::MAX_RESTART_GRACE;
 use hivemind_core::wire::region::RegionName;
-use hivemind_net::accepts_remote_clients;
 use hivemind_runtime::{DEFAULT_PORT, Seed, SeedError};
 use hivemind_services::syslog::{SyslogServer, SyslogSource, SyslogTable, parse_list};
 use http::uri::Authority;
@@ -70,9 +69,9 @@ pub struct NodeSettings {
 /// Settings of the HTTP API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpTable {
-    /// The TCP address. An address that is not loopback uses HTTPS, and needs [`Anonymous::None`].
+    /// The TCP address. An address that is not loopback uses HTTPS. Loopback then has plain HTTP on the same port.
     pub listen: SocketAddr,
-    /// The access without a credential.
+    /// The access without a credential, over loopback.
     pub anonymous: Anonymous,
     /// Addresses with plain HTTP that other machines may reach.
     pub plaintext: Vec<SocketAddr>,
@@ -202,18 +201,8 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
     }
     let http_listen = document.get("http.listen", |value| value.address(DEFAULT_HTTP_PORT));
     let anonymous = document.one_of("http.anonymous", ANONYMOUS);
-    if let Some(address) = http_listen.filter(|address| accepts_remote_clients(*address))
-        && anonymous.is_some_and(|anonymous| anonymous != Anonymous::None)
-    {
-        let problem = format!("other machines can reach {address}; set anonymous = \"none\", or listen on 127.0.0.1");
-        document.reject("http.anonymous", &problem);
-    }
     let plaintext = document.get("http.plaintext", |value| value.addresses(DEFAULT_HTTP_PORT));
-    let is_taken = |address: &SocketAddr| {
-        http_listen.is_some_and(|listen| {
-            address.port() != 0 && address.port() == listen.port() && (listen.ip() == address.ip() || listen.ip().is_unspecified())
-        })
-    };
+    let is_taken = |address: &SocketAddr| address.port() != 0 && http_listen == Some(*address);
     if let Some(invalid) = plaintext.iter().flatten().find(|address| address.ip().is_unspecified() || is_taken(address)) {
         let problem = match invalid.ip().is_unspecified() {
             true => format!("{invalid} stands for all addresses; name those of trusted networks: [\"172.17.0.1\"]"),

@@ -98,12 +98,12 @@ fn http_settings() -> Vec<Setting> {
         Setting::new(
             "listen",
             "127.0.0.1:6553",
-            "TCP address of the HTTP API. On loopback it is plain HTTP. Elsewhere it is HTTPS with the node's certificate, and `anonymous` must be none. Port 0: any free port.",
+            "TCP address of the HTTP API. On loopback it is plain HTTP. Elsewhere it is HTTPS with the node's certificate and needs a credential, and 127.0.0.1 keeps plain HTTP on the same port. Port 0: any free port.",
         ),
         Setting::new(
             "anonymous",
             "read",
-            "Access without a credential: none, read, or write (read, writing records, dry runs, and health reports of services).",
+            "Access over loopback without a credential: none, read, or write (read, writing records, dry runs, and health reports of services).",
         ),
         Setting::new(
             "plaintext",
@@ -111,6 +111,11 @@ fn http_settings() -> Vec<Setting> {
             "Further addresses with plain HTTP, for containers or a trusted network: [\"172.17.0.1\"]. Others can read the traffic. Default port: 6553.",
         ),
         Setting::new("plaintext_anonymous", "read", "Access without a credential at the addresses in `plaintext`: none, read or write."),
+        Setting::new(
+            "metrics_listen",
+            [],
+            "Addresses that serve only /metrics, /healthz and /readyz, with plain HTTP and without a credential. A network or an interface stands for this machine's address in it: [\"10.0.0.0/8\"], [\"eth1:9100\"], [\"0.0.0.0\"]. Default port: 6554.",
+        ),
         Setting::new(
             "allowed_hosts",
             [],

@@ -120,16 +120,12 @@ fn changes_that_need_a_restart_and_those_that_need_a_new_join_are_told_apart() {
 }
 
 #[test]
-fn anonymous_access_is_refused_on_addresses_that_other_machines_reach() {
+fn an_address_for_other_machines_keeps_the_access_over_loopback() {
     let base = "name = \"eu1\"\nlisten = \"127.0.0.1\"\n[http]\n";
     for listen in ["0.0.0.0:6553", "[::]", "192.0.2.1", "[::ffff:192.0.2.1]:1"] {
-        for anonymous in ["", "anonymous = \"read\"", "anonymous = \"write\""] {
-            let keys = invalid_keys(&format!("{base}listen = \"{listen}\"\n{anonymous}\n"));
-            assert!(keys.iter().all(|(_, key)| key == "http.anonymous") && keys.len() == 1, "{listen} {anonymous}: {keys:?}");
-        }
-        assert!(NodeSettings::parse(&format!("{base}listen = \"{listen}\"\nanonymous = \"none\"\n")).is_ok(), "{listen}");
+        let settings = NodeSettings::parse(&format!("{base}listen = \"{listen}\"\n")).unwrap();
+        assert_eq!(settings.http.anonymous, Anonymous::Read, "{listen}");
     }
-    assert!(NodeSettings::parse(&format!("{base}listen = \"127.9.9.9\"\n")).is_ok());
 }
 
 #[test]
@@ -139,7 +135,7 @@ fn plain_http_needs_named_addresses_that_are_free() {
         assert_eq!(invalid_keys(&format!("{base}{invalid}\n")).len(), 1, "{invalid}");
     }
     let wildcard = format!("{base}listen = \"0.0.0.0\"\nanonymous = \"none\"\nplaintext = [\"172.17.0.1\"]\n");
-    assert_eq!(invalid_keys(&wildcard).len(), 1);
+    assert!(NodeSettings::parse(&wildcard).is_ok());
     let settings = NodeSettings::parse(&format!("{base}plaintext = [\"172.17.0.1\"]\nplaintext_anonymous = \"write\"\n")).unwrap();
     assert_eq!((settings.http.plaintext, settings.http.plaintext_anonymous), (vec!["172.17.0.1:6553".parse().unwrap()], Anonymous::Write));
 }

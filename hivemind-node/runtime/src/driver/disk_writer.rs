@@ -20,6 +20,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::alarm::Alarm;
+use crate::measurements::Measurements;
 
 /// Batches that may wait for the disk. If the queue is full, the state machine waits.
 const QUEUE_CAPACITY: usize = 256;
@@ -50,6 +51,20 @@ enum Step {
 }
 
 type WriteFn = Box<dyn FnMut(&[Write]) -> Result<Written, String> + Send>;
+
+/// Measures each call of `write` that waits for the disk. The cache does not.
+fn timed<T>(measurements: Arc<Measurements>, mut write: impl FnMut(&[Write]) -> T) -> impl FnMut(&[Write]) -> T {
+    move |writes| {
+        let start = Instant::now();
+        let result = write(writes);
+        if writes.iter().any(Write::is_of_group) {
+            measurements.syncs.regions.record(start.elapsed());
+        } else if !writes.iter().all(|write| matches!(write, Write::Cache(_) | Write::ClearCache)) {
+            measurements.syncs.control.record(start.elapsed());
+        }
+        result
+    }
+}
 
 /// The thread of [`Lane::Groups`].
 enum GroupsThread {
@@ -91,11 +106,14 @@ pub(super) struct DiskWriter {
 }
 
 impl DiskWriter {
-    pub(super) fn start(mut storage: Storage, tasks: &TaskTracker) -> Self {
+    pub(super) fn start(mut storage: Storage, measurements: &Arc<Measurements>, tasks: &TaskTracker) -> Self {
         let logs = storage.group_logs();
         let needed_format = storage.needed_format();
-        let groups = logs.map_or(GroupsThread::Absent, |logs| GroupsThread::Unstarted(boxed(move |writes| logs.write(writes))));
-        DiskWriter { groups, needed_format, ..DiskWriter::with_write_fn(move |writes| storage.write(writes), tasks) }
+        let groups = logs.map_or(GroupsThread::Absent, |logs| {
+            GroupsThread::Unstarted(boxed(timed(Arc::clone(measurements), move |writes| logs.write(writes))))
+        });
+        let write = timed(Arc::clone(measurements), move |writes| storage.write(writes));
+        DiskWriter { groups, needed_format, ..DiskWriter::with_write_fn(write, tasks) }
     }
 
     /// Like [`DiskWriter::start`], with one thread and another write function.
@@ -362,7 +380,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let tasks = TaskTracker::new();
         let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
-        let mut disk = DiskWriter::start(storage, &tasks);
+        let mut disk = DiskWriter::start(storage, &Arc::default(), &tasks);
         disk.write(WriteId(0), vec![Write::Identity(identity())]).await;
         for number in 1..200 {
             disk.write(WriteId(number), vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])]).await;
@@ -381,7 +399,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let tasks = TaskTracker::new();
         let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
-        let mut disk = DiskWriter::start(storage, &tasks);
+        let mut disk = DiskWriter::start(storage, &Arc::default(), &tasks);
         // Storage refuses Raft writes before the node has an identity.
         disk.write(WriteId(7), vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }]).await;
         assert!(matches!(disk.next_result().await, Ok(MachineInput::StoreFailed { write_id: WriteId(7), .. })));

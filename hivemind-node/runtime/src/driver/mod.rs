@@ -32,6 +32,7 @@ pub use outputs::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus, ToExecutor};
 pub(crate) use requests::{MachineQuery, Request};
 
+use crate::measurements::Measurements;
 use crate::problem_board::ProblemSubscriber;
 use alarm::Alarm;
 pub(crate) use clock::Clock;
@@ -62,6 +63,7 @@ pub(crate) struct Driver {
     machine: Box<Machine>,
     clock: Clock,
     storage: Storage,
+    measurements: Arc<Measurements>,
     workers: Arc<WorkerThreads>,
     former_addresses: Vec<SocketAddr>,
     first_request: Option<Request>,
@@ -99,7 +101,16 @@ impl Driver {
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
         }
-        Ok(Driver { node, machine, clock, storage, workers, former_addresses: Vec::new(), first_request: None })
+        Ok(Driver {
+            node,
+            machine,
+            clock,
+            storage,
+            measurements: Arc::default(),
+            workers,
+            former_addresses: Vec::new(),
+            first_request: None,
+        })
     }
 
     pub(crate) fn status(&self) -> DriverStatus {
@@ -138,10 +149,16 @@ impl Driver {
         self.clock
     }
 
+    pub(crate) fn measurements(&self) -> Arc<Measurements> {
+        Arc::clone(&self.measurements)
+    }
+
     /// Spawns the driver's task.
     pub(crate) fn start(self, inputs: DriverInputs, outputs: DriverOutputs, transport: Transport, tasks: &TaskTracker) {
+        let measurements = self.measurements();
+        let start_disk = |storage, tasks: &TaskTracker| DiskWriter::start(storage, &measurements, tasks);
         // Not supervised: the machine cannot continue after a panic, so the task stops the node.
-        tasks.spawn(self.into_task(DiskWriter::start, inputs, outputs, transport, tasks).run());
+        tasks.spawn(self.into_task(start_disk, inputs, outputs, transport, tasks).run());
     }
 
     fn into_task(
@@ -153,7 +170,7 @@ impl Driver {
         tasks: &TaskTracker,
     ) -> DriverTask {
         transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
-        let mut pending = PendingRequests::default();
+        let mut pending = PendingRequests::new(self.measurements);
         let batch = Vec::from_iter(self.first_request.map(|request| pending.accept(request)));
         DriverTask {
             needed_format: self.storage.needed_format(),
@@ -245,7 +262,9 @@ impl DriverTask {
 
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
     async fn process_inputs(&mut self) -> Result<(), StopReason> {
-        let first = match self.next_wakeup().await {
+        let wakeup = self.next_wakeup().await;
+        self.pending.read_clock();
+        let first = match wakeup {
             Wakeup::Input(result @ MachineInput::GroupLogsReopened { .. }) => {
                 self.reopener.as_mut().expect("it has started the attempt").finish(result, &mut self.machine, self.clock.now());
                 None
@@ -349,6 +368,7 @@ impl DriverTask {
         let mut effects = std::mem::take(&mut self.effects);
         effects.extend(std::iter::from_fn(|| self.machine.poll_effect()));
         self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
+        self.pending.read_clock();
         for effect in effects.drain(..) {
             self.perform(effect).await?;
         }

@@ -1,6 +1,7 @@
 //! Requests from a node's handles to its state machine, and the channels that wait for the responses.
 
 use std::fmt;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, RequestId, Seq};
@@ -16,6 +17,9 @@ use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use crate::measurements::Measurements;
 
 /// Requests that may wait for a response. At this limit, the driver stops taking requests from the queue.
 pub(super) const MAX_PENDING: usize = 4096;
@@ -158,14 +162,26 @@ enum ResponseSender {
 }
 
 /// Requests that wait for a response from the state machine.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct PendingRequests {
     next: u64,
-    senders: FxHashMap<RequestId, ResponseSender>,
+    /// The channel of each request, and when the request was accepted.
+    senders: FxHashMap<RequestId, (ResponseSender, Instant)>,
     local_queries: FxHashSet<RequestId>,
+    now: Instant,
+    measurements: Arc<Measurements>,
 }
 
 impl PendingRequests {
+    pub(super) fn new(measurements: Arc<Measurements>) -> Self {
+        PendingRequests { next: 0, senders: FxHashMap::default(), local_queries: FxHashSet::default(), now: Instant::now(), measurements }
+    }
+
+    /// Sets the time of the following requests and replies. A whole batch shares it, because the clock costs more than a request.
+    pub(super) fn read_clock(&mut self) {
+        self.now = Instant::now();
+    }
+
     pub(super) fn has_room(&self) -> bool {
         self.senders.len() - self.local_queries.len() < MAX_PENDING && self.local_queries.len() < MAX_LOCAL_QUERIES
     }
@@ -203,17 +219,22 @@ impl PendingRequests {
             Request::Ask { input, response } => return AcceptedRequest::Ask { input: *input, response },
             Request::Query(query) => return AcceptedRequest::Query(query),
         };
-        self.senders.insert(id, sender);
+        self.senders.insert(id, (sender, self.now));
         AcceptedRequest::Input(input)
     }
 
     /// Sends a reply to the channel that waits for it. Ignores a closed channel.
     pub(super) fn answer(&mut self, request: RequestId, reply: Reply) {
         self.local_queries.remove(&request);
-        let Some(sender) = self.senders.remove(&request) else {
+        let Some((sender, accepted)) = self.senders.remove(&request) else {
             debug_assert!(false, "the machine answered a request twice: {reply:?}");
             return;
         };
+        match sender {
+            ResponseSender::Propose(_) => self.measurements.commits.control.record(self.now - accepted),
+            ResponseSender::ProposeToGroup(_) => self.measurements.commits.regions.record(self.now - accepted),
+            _ => {}
+        }
         match (sender, reply) {
             (ResponseSender::Publish(response), Reply::Published { seq }) => drop(response.send(Ok(seq))),
             (ResponseSender::Publish(response), Reply::NotPublished(error)) => drop(response.send(Err(error))),
@@ -242,7 +263,7 @@ mod tests {
 
     #[test]
     fn a_reply_reaches_its_caller_and_a_closed_channel_is_ignored() {
-        let mut pending = PendingRequests::default();
+        let mut pending = PendingRequests::new(Arc::default());
         let (response, mut caller) = oneshot::channel();
         let AcceptedRequest::Input(MachineInput::Read { request }) = pending.accept(Request::Read { response }) else {
             panic!("not a read")

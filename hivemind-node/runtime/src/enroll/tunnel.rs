@@ -3,6 +3,7 @@
 //! The client starts a stream with [`EnrollmentRequest::Tunnel`], and the server confirms it with one byte. Until then, the client can still
 //! choose another member, because it has sent no request.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
@@ -25,6 +26,8 @@ const MAX_STREAMS: u32 = 64;
 const RECEIVE_WINDOW: u32 = 256 << 10;
 /// A node keeps connections to this many members: usually a voter and an observer.
 const KEPT_CONNECTIONS: usize = 2;
+/// For each scrape of its metrics, a voter asks the voters of all regions.
+const KEPT_CONNECTIONS_OF_VOTER: usize = 128;
 
 #[doc(hidden)]
 impl NodeHandle {
@@ -49,9 +52,10 @@ impl NodeHandle {
                 Some((open(&connection).await?, connection))
             };
             if let Ok(Some((tunnel, connection))) = timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await {
+                let is_voter = self.view().is_some_and(|view| view.cluster_state.is_voter(view.node));
                 let connections = &mut self.tunnels.lock().connections;
                 connections.insert(0, (key, connection));
-                connections.truncate(KEPT_CONNECTIONS);
+                connections.truncate(if is_voter { KEPT_CONNECTIONS_OF_VOTER } else { KEPT_CONNECTIONS });
                 return Some(tunnel);
             }
         }
@@ -87,21 +91,29 @@ async fn open(connection: &Connection) -> Option<Tunnel> {
 pub(super) async fn accept_tunnels(node: &NodeHandle, key: PublicKey, connection: &Connection, first: (SendStream, RecvStream)) {
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(MAX_STREAMS));
     connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
+    let peer = connection.remote_address();
+    node.tunnels.lock().clients.insert(peer, key);
     tokio::select! {
         biased;
         _ = node.wait_for_view(|view| view.cluster_state.member_by_key(&key).is_none()) => {}
-        _ = accept(node, connection, first) => {}
+        _ = accept(node, connection, peer, first) => {}
     }
+    node.tunnels.lock().clients.remove(&peer);
 }
 
-async fn accept(node: &NodeHandle, connection: &Connection, (mut send, mut receive): (SendStream, RecvStream)) -> Option<()> {
+async fn accept(
+    node: &NodeHandle,
+    connection: &Connection,
+    peer: SocketAddr,
+    (mut send, mut receive): (SendStream, RecvStream),
+) -> Option<()> {
     let expected = codec::encode(&EnrollmentRequest::Tunnel);
     loop {
         let server = node.tunnels.lock().server.clone()?;
         let room = server.reserve().await.ok()?;
         // If the client has given up, the server finds the stream closed.
         let _ = timeout(open_timeout(connection), send.write_all(&[0])).await.ok()?;
-        room.send(Tunnel { peer: connection.remote_address(), stream: tokio::io::join(receive, send) });
+        room.send(Tunnel { peer, stream: tokio::io::join(receive, send) });
         let mut start = vec![0; expected.len()];
         (send, receive) = connection.accept_bi().await.ok()?;
         timeout(open_timeout(connection), receive.read_exact(&mut start)).await.ok()?.ok().filter(|()| start == expected)?;

@@ -46,6 +46,7 @@ use crate::ca_key_store::CaKeyStore;
 use crate::commands::Commands;
 use crate::driver::{AppliedEvent, Clock, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason};
 use crate::feed::{Feed, FeedSubscriber};
+use crate::measurements::Measurements;
 use crate::problem_board::ProblemBoard;
 use crate::reconciler::{ApplyStatus, LateHandle};
 use crate::seeds::Seed;
@@ -64,6 +65,7 @@ pub struct NodeHandle {
     pub(crate) reports: FeedSubscriber<Arc<Report>>,
     pub(crate) transport: Transport,
     pub(crate) clock: Clock,
+    pub(crate) measurements: Arc<Measurements>,
     pub(crate) problems: ProblemBoard,
     /// The seeds, for messages.
     pub(crate) seeds: Arc<[Seed]>,
@@ -249,6 +251,11 @@ impl NodeHandle {
     /// Resolves to the node's current certificate in each TLS handshake.
     pub fn certificate_resolver(&self) -> Arc<dyn rustls::server::ResolvesServerCert> {
         self.transport.certificate_resolver()
+    }
+
+    /// The latencies of the node, and the room on its disk.
+    pub fn measurements(&self) -> &Measurements {
+        &self.measurements
     }
 
     /// The current metrics of all roles.

@@ -1,5 +1,6 @@
 //! Byte streams between two members, over which one passes HTTP requests on to the other.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -28,6 +29,8 @@ pub(crate) struct TunnelEnds {
     pub(crate) server: Option<mpsc::Sender<Tunnel>>,
     /// The last connections that this node has opened, each with the key of its member. Further tunnels need no handshake.
     pub(crate) connections: Vec<(PublicKey, Connection)>,
+    /// The members that have a connection to this node, by the [`Tunnel::peer`] of its tunnels.
+    pub(crate) clients: BTreeMap<SocketAddr, PublicKey>,
 }
 
 impl Tunnels {
@@ -43,5 +46,10 @@ impl super::NodeHandle {
         let (sender, tunnels) = mpsc::channel(QUEUE);
         self.tunnels.lock().server = Some(sender);
         tunnels
+    }
+
+    /// The key of the member that has opened the tunnels with this [`Tunnel::peer`].
+    pub fn tunnel_client(&self, peer: SocketAddr) -> Option<PublicKey> {
+        self.tunnels.lock().clients.get(&peer).copied()
     }
 }

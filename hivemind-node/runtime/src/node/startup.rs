@@ -32,6 +32,7 @@ use crate::feed::FeedSender;
 use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
+use crate::measurements::DiskSpace;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
 use crate::registry;
@@ -200,6 +201,7 @@ pub(super) fn spawn_node(
         reports: outputs.reports.subscriber(),
         transport: transport.clone(),
         clock: driver.clock(),
+        measurements: driver.measurements(),
         problems,
         seeds,
         ca_keys,
@@ -295,6 +297,7 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
             // An unreadable folder is found by the next write.
             if let Ok(disk) = rustix::fs::statvfs(&*folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));
+                handle.measurements.set_disk(DiskSpace { free_bytes: free, size_bytes: size });
                 let limit = (*min_free_bytes).min(size / 20);
                 let room = free as i64 - (limit + DISK_RESERVE) as i64;
                 // Without a minimum, small streams may use all of the disk.

@@ -1,4 +1,4 @@
-//! Creates backups of the cluster.
+//! Creates backups of the cluster, and notes when the last one was saved.
 
 use std::sync::Arc;
 
@@ -12,6 +12,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::backup::BackupStream;
 use hivemind_runtime::{NodeBackupError, ReadError, StartBackupError};
+use schemars::JsonSchema;
+use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -34,14 +36,41 @@ const STREAM_BYTES: usize = 1 << 20;
 
 const BACKUP_TYPE: &str = "application/octet-stream";
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::text("/api/v1/backup", "createBackup", "A file with the state of the cluster, for `hivemind restore`", BACKUP_TYPE)
+pub(super) const ROUTES: &[Route] = &[
+    Operation::text("/api/v1/backup", "createBackup", "A file with the state of the cluster, for `hivemind restore`", BACKUP_TYPE)
         .method(Method::Post)
         .right(Right::Admin)
         .optional_json::<BackupOptions>()
         .problems(&[BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum])
         .expert(Expert::Voter)
-        .handled_by(|request| Box::pin(create_backup(request)))];
+        .handled_by(|request| Box::pin(create_backup(request))),
+    Operation::voter_change::<BackupNote>("/api/v1/backup/saved", "noteBackup", "Tell monitoring that a complete backup was just saved")
+        .handled_by(|request| Box::pin(note_backup(request))),
+];
+
+/// What the voter has noted about the last backup.
+#[derive(Serialize, JsonSchema)]
+struct BackupNote {
+    /// When it was saved, in milliseconds since 1970.
+    saved_ms: u64,
+    /// Whether nothing was changed.
+    dry_run: bool,
+}
+
+/// Sending a backup does not count, because only the client knows whether it has reached a disk.
+async fn note_backup(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    if !view.cluster_state.is_voter(view.node) {
+        return Err(only_voters_know(&view, "the time of the last backup"));
+    }
+    let now = request.app.handle.wall_time();
+    let dry_run = request.options.dry_run;
+    if !dry_run {
+        let failed = |error| ApiError::new(Unavailable, format!("cannot write to the data folder: {error}; check the disk of the voter"));
+        request.app.last_backup.advance(now, now).await.map_err(failed)?;
+    }
+    request.respond(&view, &BackupNote { saved_ms: now.0, dry_run })
+}
 
 async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let BackupOptions { ca_passphrase, copy, saved_files } = request.body()?;

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::members::{MEMBER_NAME, unknown_member};
 use crate::api_error::ApiError;
+use crate::app_state::AppState;
 use crate::conversions::member_ref;
 use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
 use crate::request_context::RequestContext;
@@ -42,7 +43,16 @@ pub(super) struct Survey {
 
 impl Survey {
     pub(super) async fn run(request: &RequestContext) -> Result<Survey, ApiError> {
-        let (handle, deadline) = (&request.app.handle, request.deadline.min(Instant::now() + ANSWER_TIMEOUT));
+        Survey::until(&request.app, request.deadline.min(Instant::now() + ANSWER_TIMEOUT)).await
+    }
+
+    /// A survey that belongs to no request.
+    pub(super) async fn of_node(app: &AppState) -> Result<Survey, ApiError> {
+        Survey::until(app, Instant::now() + ANSWER_TIMEOUT).await
+    }
+
+    async fn until(app: &AppState, deadline: Instant) -> Result<Survey, ApiError> {
+        let handle = &app.handle;
         let stopped = |_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
         let busy = || ApiError::new(ApiErrorKind::Unavailable, "too many clients ask about the voters; try again").retry_after(1);
         let id = handle.start_survey().await.map_err(stopped)?;
@@ -53,7 +63,7 @@ impl Survey {
             interval = intervals.next_delay();
             let result = handle.poll_survey(id).await.map_err(stopped)?.ok_or_else(busy)?;
             if result.is_complete || Instant::now() + interval >= deadline {
-                return Ok(Survey { view: request.view()?, groups: result.groups });
+                return Ok(Survey { view: app.view()?, groups: result.groups });
             }
         }
     }

@@ -26,7 +26,7 @@ const READINESS: Route = Operation {
 .problems(&[ApiErrorKind::Unavailable])
 .handled(&WithQuery(|request, query| Box::pin(readyz(request, query))));
 
-pub(super) const ROUTES: &[Route] =
+pub(crate) const ROUTES: &[Route] =
     &[HEALTH, HEALTH.as_health_check("checkHealth"), READINESS, READINESS.as_health_check("checkReadiness")];
 
 async fn healthz() -> Result<Response, ApiError> {

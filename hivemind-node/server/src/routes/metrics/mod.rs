@@ -1,12 +1,16 @@
-//! The metrics of the node. Labels have few values; member names are never among them.
+//! The metrics of the node, and on a voter those of the cluster. `docs/reference/metrics.md` states the limit of each list.
 
+mod cluster;
 mod regions;
+mod sources;
+mod system;
 mod text;
 
-use std::time::{Duration, SystemTime};
+use std::sync::Arc;
+use std::time::SystemTime;
 
 use axum::response::Response;
-use hivemind_api::model::MemberState;
+use hivemind_api::model::{ApiErrorKind, MemberState};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::Metric;
 use hivemind_core::wire::access::Right;
@@ -17,22 +21,44 @@ use tokio::time::timeout;
 
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
+use crate::client_addr::ClientAddr;
 use crate::conversions::state;
 use crate::end_dates::{self, Kind};
 use crate::openapi::VERSION;
-use crate::operation::{Operation, Route};
+use crate::operation::{Expert, Operation, Route};
 use crate::request_context::RequestContext;
-use crate::response;
-use text::{MetricsText, label_value};
+use crate::{member_figures, response};
+use regions::RegionList;
+use sources::{ClusterFigures, MACHINE_TIMEOUT};
+use text::{MetricsText, labels};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-const METRICS: Route = Operation::text("/metrics", "getMetrics", "Metrics in the Prometheus text format", METRICS_TYPE)
-    .right(Right::Read)
-    .for_monitoring()
-    .handled_by(|request| Box::pin(metrics(request)));
+const METRICS: Operation = Operation::text("/metrics", "getMetrics", "Metrics in the Prometheus text format", METRICS_TYPE);
+const WITH_RIGHT: Route = METRICS.right(Right::Read).for_monitoring().handled_by(|request| Box::pin(metrics(request)));
 
-pub(super) const ROUTES: &[Route] = &[METRICS, METRICS.as_health_check("checkMetrics")];
+pub(super) const ROUTES: &[Route] = &[WITH_RIGHT, WITH_RIGHT.as_health_check("checkMetrics")];
+
+/// The routes of the listener for metrics. They need no credential.
+pub(crate) const OPEN_ROUTES: &[Route] = &[METRICS.handled_by(|request| Box::pin(metrics(request)))];
+
+/// These routes are not a part of the API for clients.
+pub(crate) const MEMBER_ROUTES: &[Route] =
+    &[Operation::text(member_figures::PATH, "getFigures", "Figures for a voter", "application/json")
+        .expert(Expert::KnowsConfigs)
+        .handled_by(|request| Box::pin(figures_for_voter(request)))];
+
+/// The figures name streams for which other members may have no grant.
+async fn figures_for_voter(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    if let ClientAddr::Member(peer) = request.client
+        && let Some(key) = request.app.handle.tunnel_client(peer)
+        && view.cluster_state.member_by_key(&key).is_some_and(|member| view.cluster_state.is_voter(member.node))
+    {
+        return Ok(response::json(&sources::own_figures(&request.app, &view).await));
+    }
+    Err(ApiError::new(ApiErrorKind::Forbidden, "only voters send this request; read /metrics"))
+}
 
 /// Also works before the node is a member.
 async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
@@ -44,12 +70,11 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     members(&mut text, &app.handle);
     transport(&mut text, &status.transport);
     roles(&mut text, &status.roles);
-    // A busy node must not delay its other metrics for long.
-    if let Ok(regions) = timeout(REGION_TIMEOUT, app.handle.region_copies()).await {
-        regions::write(&mut text, &regions);
-        if let Ok(Ok(terms)) = timeout(REGION_TIMEOUT, app.handle.query(regions::terms)).await {
-            regions::write_terms(&mut text, &terms);
-        }
+    latencies(&mut text, app);
+    system::write_process(&mut text);
+    cluster_or_own_part(&mut text, app, status.machine.name.as_str()).await;
+    if let Ok(Ok(terms)) = timeout(MACHINE_TIMEOUT, app.handle.query(regions::terms)).await {
+        regions::write_terms(&mut text, &terms);
     }
     regions::write_copies(&mut text, &app.handle.table_copies());
     web_hooks(&mut text, &app.web_hooks);
@@ -61,8 +86,36 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(response::text(METRICS_TYPE, text.0))
 }
 
-/// The time to wait for the metrics of the regions.
-const REGION_TIMEOUT: Duration = Duration::from_secs(1);
+/// A voter describes the whole cluster. Another node has only its disk and its copies of regions.
+async fn cluster_or_own_part(text: &mut MetricsText, app: &Arc<AppState>, host: &str) {
+    // Only one node of `hivemind-lite` can be scraped, and it may lose its vote.
+    let view = app.handle.view().filter(|view| view.cluster_state.is_voter(view.node) || app.lite.is_some());
+    text.gauge("hivemind_is_voter", "1 if the node is a voter, and so has the metrics of the whole cluster.", u8::from(view.is_some()));
+    if let Some(view) = view {
+        let figures = ClusterFigures::collect(app, view).await;
+        cluster::write(text, &figures, app.last_backup.get(app.handle.wall_time()));
+    } else {
+        let own = sources::node_figures(app).await;
+        RegionList::new(own.regions.iter().map(|(name, copy)| (name.as_str(), copy)).collect()).write(text);
+        system::write_disks(text, own.disk.map(|disk| (host, disk)).as_slice());
+    }
+}
+
+fn latencies(text: &mut MetricsText, app: &AppState) {
+    text.histograms(
+        "hivemind_http_request_duration_seconds",
+        "Time until the response to a read or write begins. Requests that ask to wait are left out.",
+        "kind",
+        &[("read", &app.counters.reads), ("write", &app.counters.writes)],
+    );
+    let measured = app.handle.measurements();
+    for (name, help, logs) in [
+        ("hivemind_commit_duration_seconds", "Time from a proposal through this node to its outcome.", &measured.commits),
+        ("hivemind_sync_duration_seconds", "Time to write a batch to the disk and to sync it.", &measured.syncs),
+    ] {
+        text.histograms(name, help, "log", &[("control", &logs.control), ("regions", &logs.regions)]);
+    }
+}
 
 fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
     let machine = &status.machine;
@@ -77,7 +130,7 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
         "Time since the node last heard from the leader, or since its start.",
         format!("{last_contact:.3}"),
     );
-    text.head("hivemind_problems", "gauge", "Lasting problems of the node by kind. Set an alert on any value above 0.");
+    text.head("hivemind_problems", "gauge", "Lasting problems of the node by kind.");
     for kind in ProblemKind::ALL {
         let count = machine.problems.iter().filter(|problem| problem.finding.kind == kind).count();
         text.sample("hivemind_problems", &format!("{{kind=\"{}\"}}", kind.name()), count);
@@ -112,7 +165,7 @@ async fn expiries(text: &mut MetricsText, app: &AppState) {
     text.head(metric, "gauge", "When a credential, token or certificate expires. Only voters have those of the whole cluster.");
     for kind in Kind::ALL {
         for end in end_dates::list(app, &view, kind).await.unwrap_or_default() {
-            let labels = format!("{{kind=\"{}\",id=\"{}\",name=\"{}\"}}", kind.name(), end.id, label_value(&end.name));
+            let labels = labels(&[("kind", kind.name()), ("id", &end.id), ("name", &end.name)]);
             text.sample(metric, &labels, end.period.end.0 / 1000);
         }
     }

@@ -1,77 +1,78 @@
-//! Metrics of regions. Only nodes that have a copy of a region report them. Prometheus adds a time series for each stream and consumer, so their number is
-//! limited.
+//! Metrics of regions, with their streams and consumers.
 
-use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use hivemind_core::machine::Machine;
-use hivemind_core::regions::{ConsumerStatus, StreamName, StreamStatus};
-use hivemind_runtime::{CopyStatus, RegionCopy};
+use hivemind_runtime::CopyStatus;
 
-use super::text::MetricsText;
-
-/// The maximum number of streams with metrics of their own: the largest ones.
-const MAX_STREAMS: usize = 100;
-/// The maximum number of consumers with metrics of their own: those with the most records left.
-const MAX_CONSUMERS: usize = 100;
+use super::text::{MetricsText, labels};
+use crate::member_figures::{ConsumerFigures, Limited, RegionFigures, StreamFigures};
 
 type CopyMetric = fn(&CopyStatus) -> u64;
-type RegionMetric = fn(&RegionCopy) -> u64;
-type StreamMetric = fn(&StreamStatus) -> u64;
-type ConsumerMetric = fn(&ConsumerStatus) -> u64;
 
-pub(super) fn write(text: &mut MetricsText, copies: &[RegionCopy]) {
-    if copies.is_empty() {
-        return;
-    }
-    let region_metrics: [(&str, &str, RegionMetric); 6] = [
-        ("hivemind_region_bytes", "The size of all records of a region.", |copy| copy.data.bytes()),
-        ("hivemind_region_max_bytes", "Above this size, the region refuses new records.", |copy| copy.max_bytes),
-        ("hivemind_region_voters", "Its voters.", |copy| copy.voters as u64),
-        ("hivemind_region_revision", "The revision of its last record.", |copy| copy.data.revision().0),
-        ("hivemind_region_open_runs", "Its runs that have not ended.", |copy| copy.data.runs().open_runs().count() as u64),
-        ("hivemind_region_streams", "Its streams and tables.", |copy| copy.data.streams().count() as u64),
-    ];
-    for (name, help, value) in region_metrics {
-        text.head(name, "gauge", help);
-        for copy in copies {
-            text.sample(name, &format!("{{region=\"{}\"}}", copy.name), value(copy));
-        }
-    }
-    let streams = copies.iter().flat_map(|copy| copy.data.streams().map(move |stream| (copy, stream)));
-    let mut streams: Vec<(&RegionCopy, StreamStatus)> = streams.collect();
-    streams.sort_by_key(|(_, stream)| Reverse(stream.bytes));
-    let of_stream = |(copy, stream): &(&RegionCopy, StreamStatus)| {
-        copy.data.consumers(&stream.name).into_iter().map(|consumer| (copy.name.clone(), stream.name.clone(), consumer)).collect::<Vec<_>>()
-    };
-    let mut consumers: Vec<(String, StreamName, ConsumerStatus)> =
-        streams.iter().filter(|(_, stream)| stream.consumers > 0).flat_map(of_stream).collect();
-    consumers.sort_by_key(|(_, _, consumer)| Reverse(consumer.lag + consumer.pending));
-    consumers.truncate(MAX_CONSUMERS);
+/// The regions of a scrape. The limits of streams and consumers apply to all of them together.
+pub(super) struct RegionList<'a> {
+    regions: BTreeMap<&'a str, &'a RegionFigures>,
+    pub(super) streams: Limited<StreamFigures>,
+    pub(super) consumers: Limited<ConsumerFigures>,
+}
 
-    let stream_metrics: [(&str, &str, StreamMetric); 2] = [
-        ("hivemind_stream_records", "Records of a stream or table.", |stream| stream.records),
-        ("hivemind_stream_bytes", "The size of these records.", |stream| stream.bytes),
-    ];
-    for (name, help, value) in stream_metrics {
-        text.head(name, "gauge", help);
-        for (copy, stream) in streams.iter().take(MAX_STREAMS) {
-            text.sample(name, &format!("{{region=\"{}\",stream=\"{}\"}}", copy.name, stream.name), value(stream));
-        }
+impl<'a> RegionList<'a> {
+    pub(super) fn new(regions: BTreeMap<&'a str, &'a RegionFigures>) -> Self {
+        let streams: Vec<_> = regions.values().map(|region| &region.streams).collect();
+        let consumers: Vec<_> = regions.values().map(|region| &region.consumers).collect();
+        RegionList { streams: Limited::merge(&streams), consumers: Limited::merge(&consumers), regions }
     }
-    if consumers.is_empty() {
-        return;
+
+    pub(super) fn has(&self, region: &str) -> bool {
+        self.regions.contains_key(region)
     }
-    let consumer_metrics: [(&str, &str, &str, ConsumerMetric); 4] = [
-        ("hivemind_consumer_lag", "gauge", "Records that a consumer has not looked at.", |consumer| consumer.lag),
-        ("hivemind_consumer_pending", "gauge", "Records that its readers have not settled.", |consumer| consumer.pending),
-        ("hivemind_consumer_failed_records", "gauge", "Records that its readers could not process.", |consumer| consumer.failed),
-        ("hivemind_consumer_gaps_total", "counter", "How often records were removed before they were processed.", |consumer| consumer.gaps),
-    ];
-    for (name, kind, help, value) in consumer_metrics {
-        text.head(name, kind, help);
-        for (region, stream, consumer) in &consumers {
-            text.sample(name, &format!("{{region=\"{region}\",stream=\"{stream}\",consumer=\"{}\"}}", consumer.name), value(consumer));
-        }
+
+    /// Whether a consumer without series could be stuck.
+    pub(super) fn may_omit_backlog(&self) -> bool {
+        self.consumers.omitted > 0 && self.consumers.items.last().is_some_and(|last| last.backlog() > 0)
+    }
+
+    pub(super) fn write(&self, text: &mut MetricsText) {
+        self.write_regions(text);
+        self.write_streams(text);
+        self.write_consumers(text);
+    }
+
+    fn write_regions(&self, text: &mut MetricsText) {
+        let mut gauge = |name, help, value: fn(&RegionFigures) -> u64| {
+            text.gauges(name, help, self.regions.iter().map(|(name, region)| (labels(&[("region", name)]), value(region))));
+        };
+        gauge("hivemind_region_bytes", "The size of all records of a region.", |region| region.bytes);
+        gauge("hivemind_region_max_bytes", "Above this size, the region refuses new records.", |region| region.max_bytes);
+        gauge("hivemind_region_voters", "Its voters.", |region| region.voters);
+        gauge("hivemind_region_revision", "The revision of its last record.", |region| region.revision);
+        gauge("hivemind_region_open_runs", "Its runs that have not ended.", |region| region.open_runs);
+        gauge("hivemind_region_sessions", "Its open sessions.", |region| region.sessions);
+        gauge("hivemind_region_streams", "Its streams and tables.", |region| {
+            region.streams.omitted.saturating_add(region.streams.items.len()) as u64
+        });
+    }
+
+    fn write_streams(&self, text: &mut MetricsText) {
+        let labels_of = |stream: &StreamFigures| labels(&[("region", &stream.region), ("stream", &stream.name)]);
+        let mut gauge = |name, help, value: fn(&StreamFigures) -> u64| {
+            text.gauges(name, help, self.streams.items.iter().map(|stream| (labels_of(stream), value(stream))));
+        };
+        gauge("hivemind_stream_records", "Records of a stream or table.", |stream| stream.records);
+        gauge("hivemind_stream_bytes", "The size of these records.", |stream| stream.bytes);
+    }
+
+    fn write_consumers(&self, text: &mut MetricsText) {
+        let labels_of = |one: &ConsumerFigures| labels(&[("region", &one.region), ("stream", &one.stream), ("consumer", &one.name)]);
+        let mut metric = |name, kind, help, value: fn(&ConsumerFigures) -> u64| {
+            text.family(name, kind, help, self.consumers.items.iter().map(|one| (labels_of(one), value(one))));
+        };
+        metric("hivemind_consumer_lag", "gauge", "Records that a consumer has not looked at.", |one| one.lag);
+        metric("hivemind_consumer_pending", "gauge", "Records that its readers have not settled.", |one| one.pending);
+        metric("hivemind_consumer_revision", "gauge", "Its readers have settled all records up to this revision.", |one| one.revision);
+        metric("hivemind_consumer_failed_records", "gauge", "Records that its readers could not process.", |one| one.failed);
+        metric("hivemind_consumer_gaps_total", "counter", "How often records were removed before they were processed.", |one| one.gaps);
     }
 }
 

@@ -1,0 +1,213 @@
+# Alert rules for Prometheus. Scrape the voters, with one job for each cluster.
+# All voters export the same figures of the cluster, so the rules combine them by job.
+groups:
+  - name: hivemind
+    rules:
+      # A voter that is cut off sees all other hosts as down. It counts only if no voter has a quorum.
+      - record: hivemind:informed_voter
+        expr: |
+          hivemind_is_voter == 1
+          and hivemind_degraded == on (job) group_left min by (job) (hivemind_degraded and hivemind_is_voter == 1)
+
+      - alert: HivemindNoVoterScraped
+        expr: |
+          (group by (job) (max_over_time(hivemind_is_voter[1d]) == 1) unless on (job) hivemind_is_voter == 1)
+          or on () absent(hivemind_is_voter == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus reaches no voter, so no other alert can fire.'
+          description: 'Check the voters, their setting http.metrics_listen, and the targets of Prometheus.'
+
+      - alert: HivemindQuorumLost
+        expr: max by (job, group) (hivemind_group_has_quorum) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The group "{{ $labels.group }}" has no quorum, and accepts no writes.'
+          description: 'Start its voters. `hivemind voters` shows which ones are missing.'
+
+      - alert: HivemindServiceLost
+        expr: min by (job, service) (hivemind_service_lost and on (job, instance) hivemind:informed_voter) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The service {{ $labels.service }} has no healthy instance.'
+          description: '`hivemind services` shows the reason for each instance.'
+
+      - alert: HivemindHostDown
+        expr: max by (job, host) (hivemind_host_down{ephemeral="false"} and on (job, instance) hivemind:informed_voter)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The host {{ $labels.host }} is down.'
+          description: 'Start it. If it is gone for good, `hivemind problems` says how to remove it.'
+
+      - alert: HivemindDiskFull
+        expr: max by (job, host) (hivemind_host_problems{kind="disk_full"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The disk with the data folder of {{ $labels.host }} is almost full.'
+          description: 'Free some space. Regions that it leads accept only deletions, and the daemon stops when the disk is full.'
+
+      - alert: HivemindUrgentProblem
+        expr: max by (job, host, kind) (hivemind_host_problems{kind=~"disk_hangs|copied_identity|unconfirmed_recovery"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.host }} reports a problem of the kind {{ $labels.kind }}.'
+          description: '`hivemind problems` says what to do.'
+
+      # A host that has joined but never started is absent, and not down.
+      - alert: HivemindProblem
+        expr: |
+          max by (job, host, kind) (
+            hivemind_host_problems{kind!~"absent_host|disk_full|disk_hangs|copied_identity|unconfirmed_recovery"}
+            or (hivemind_host_problems{kind="absent_host"} unless on (job) hivemind_host_down{ephemeral="false"})
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.host }} reports a problem of the kind {{ $labels.kind }}.'
+          description: '`hivemind problems` says what to do.'
+
+      - alert: HivemindStateUnknown
+        expr: min by (job, part, region) (hivemind_unknown and on (job, instance) hivemind:informed_voter) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The voters lack the metrics of this part, so its alerts cannot fire: {{ $labels.part }} {{ $labels.region }}'
+          description: 'See "Unknown parts" in /usr/share/doc/hivemind/reference/metrics.md.'
+
+      - alert: HivemindVoterNotScraped
+        expr: count by (job) (hivemind_is_voter == 1) < max by (job) (hivemind_voters and on (job, instance) hivemind:informed_voter)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Prometheus does not reach all voters.'
+          description: 'Votes can move. Compare `hivemind voters` with the targets of Prometheus.'
+
+      - alert: HivemindNoFailureTolerated
+        expr: |
+          max by (job, group) (hivemind_group_tolerated_failures) == 0
+          and on (job, group) hivemind_group_has_quorum == 1
+          and on (job, group) hivemind_group_voters > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The group "{{ $labels.group }}" loses its quorum if one more voter fails.'
+          description: 'Do not restart its voters now. `hivemind voters` shows which ones are missing or behind.'
+
+      - alert: HivemindInstancesFailing
+        expr: |
+          max by (job, service) (hivemind_service_instances{state="failing"} and on (job, instance) hivemind:informed_voter) > 0
+          and on (job, service) hivemind_service_lost == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Some instances of the service {{ $labels.service }} fail their checks.'
+          description: '`hivemind services` shows the reason for each instance.'
+
+      - alert: HivemindDiskLow
+        expr: min by (job, host) (hivemind_disk_free_bytes / hivemind_disk_size_bytes) < 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Less than 10 % of the disk of {{ $labels.host }} is free.'
+          description: 'Free some space, or lower the limits of large streams.'
+
+      - alert: HivemindRegionAlmostFull
+        expr: max by (job, region) (hivemind_region_bytes / hivemind_region_max_bytes) > 0.85
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The region {{ $labels.region }} has reached 85 % of its limit.'
+          description: 'Delete records, lower the limits of large streams, or give its voters larger disks.'
+
+      - alert: HivemindConsumerStuck
+        expr: |
+          min by (job, region, stream, consumer) (hivemind_consumer_lag + hivemind_consumer_pending) > 0
+          unless on (job, region, stream, consumer) changes(hivemind_consumer_revision[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The consumer {{ $labels.consumer }} of {{ $labels.region }}/{{ $labels.stream }} has records left, and does not advance.'
+          description: 'Start its readers, or delete the consumer if nothing needs it.'
+
+      # The counter is replicated and survives restarts. If it falls, the consumer is a new one.
+      - alert: HivemindConsumerMissedRecords
+        expr: max by (job, region, stream, consumer) (delta(hivemind_consumer_gaps_total[30m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The consumer {{ $labels.consumer }} of {{ $labels.region }}/{{ $labels.stream }} has missed records.'
+          description: 'The limits of the stream removed them first. Raise the limits, or add readers.'
+
+      - alert: HivemindManySessions
+        expr: max by (job, region) (hivemind_region_sessions) > 40000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The region {{ $labels.region }} has more than 40,000 sessions.'
+          description: 'One credential can have 50,000. Look for a client that does not end its sessions.'
+
+      # The daily timer has a random delay of an hour.
+      - alert: HivemindBackupOld
+        expr: time() - (max by (job) (hivemind_last_backup_timestamp_seconds) > 0) > 26 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The last backup is older than 26 hours.'
+          description: 'See the log of hivemind-backup.service.'
+
+      - alert: HivemindNoBackup
+        expr: max by (job) (hivemind_last_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The voters know of no backup.'
+          description: 'Enable hivemind-backup.timer on a voter.'
+
+      - alert: HivemindFrequentElections
+        expr: |
+          max by (job) (changes(hivemind_raft_term[15m])) > 4
+          or max by (job, region) (changes(hivemind_region_term[15m])) > 4
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The voters elect leaders again and again.'
+          description: 'Check the network between them, their disks and their load.'
+
+      - alert: HivemindSlowSyncs
+        expr: histogram_quantile(0.99, sum by (job, instance, log, le) (rate(hivemind_sync_duration_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is slow.'
+          description: 'Each write waits for it. Give the data folder a faster disk, or one of its own.'
+
+      - alert: HivemindSlowCommits
+        expr: histogram_quantile(0.99, sum by (job, instance, log, le) (rate(hivemind_commit_duration_seconds_bucket[5m]))) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Writes through {{ $labels.instance }} are slow.'
+          description: 'Check the disks of the voters, the network between them, and the rate of writes.'
+
+      - alert: HivemindRequestsFailing
+        expr: |
+          sum by (job, instance) (rate(hivemind_http_responses_total{class="5xx"}[5m]))
+          / sum by (job, instance) (rate(hivemind_http_responses_total[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'More than 5 % of the HTTP requests to {{ $labels.instance }} fail.'
+          description: 'Its log has the paths and the statuses.'
+
+      - alert: HivemindTooManyOpenFiles
+        expr: process_open_fds / process_max_fds > 0.9 and on (job, instance) hivemind_build_info
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has reached 90 % of its limit of open files.'
+          description: 'Raise the limit, or look for a client that does not close its connections.'

@@ -1,0 +1,80 @@
+//! What a node measures for its metrics: the latencies of commits and syncs, and the room on its disk.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// The upper bounds of the buckets, in microseconds. One more bucket has all longer times.
+const BOUNDS: [u64; 15] =
+    [250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000];
+
+/// Counts durations in fixed buckets. Recording one takes two atomic additions.
+#[derive(Debug, Default)]
+pub struct Histogram {
+    counts: [AtomicU64; BOUNDS.len() + 1],
+    sum_micros: AtomicU64,
+}
+
+impl Histogram {
+    /// Counts one duration.
+    pub fn record(&self, duration: Duration) {
+        let micros = u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
+        let bucket = BOUNDS.partition_point(|bound| *bound < micros);
+        self.counts[bucket].fetch_add(1, Ordering::Relaxed);
+        self.sum_micros.fetch_add(micros, Ordering::Relaxed);
+    }
+
+    /// The inclusive upper bound of each bucket, and the number of durations in that bucket alone. The last one has no bound.
+    pub fn buckets(&self) -> impl Iterator<Item = (Option<Duration>, u64)> {
+        let bounds = BOUNDS.into_iter().map(Duration::from_micros).map(Some).chain([None]);
+        bounds.zip(self.counts.iter().map(|count| count.load(Ordering::Relaxed)))
+    }
+
+    /// The sum of all durations.
+    pub fn sum(&self) -> Duration {
+        Duration::from_micros(self.sum_micros.load(Ordering::Relaxed))
+    }
+}
+
+/// One latency for each of the two Raft logs of a node.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct LogLatencies {
+    /// The control plane.
+    pub control: Histogram,
+    /// All regions together.
+    pub regions: Histogram,
+}
+
+/// The file system with the data folder.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DiskSpace {
+    /// The space that the node's user can still fill.
+    pub free_bytes: u64,
+    /// The whole size.
+    pub size_bytes: u64,
+}
+
+/// The measurements since the start of a node.
+#[derive(Debug, Default)]
+pub struct Measurements {
+    /// The time from a proposal through this node to its outcome.
+    pub commits: LogLatencies,
+    /// The time to write a batch and make it durable.
+    pub syncs: LogLatencies,
+    disk: Mutex<Option<DiskSpace>>,
+}
+
+impl Measurements {
+    /// The room a few seconds ago. `None` if the node has no data folder.
+    pub fn disk(&self) -> Option<DiskSpace> {
+        *self.disk.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn set_disk(&self, space: DiskSpace) {
+        *self.disk.lock().unwrap_or_else(PoisonError::into_inner) = Some(space);
+    }
+}

@@ -1,0 +1,169 @@
+//! The metrics of the whole cluster, which each voter has. What it cannot find out is marked in `hivemind_unknown`.
+
+use std::collections::BTreeMap;
+
+use hivemind_api::model::{MemberState, VoterGroup};
+use hivemind_core::ids::NodeId;
+use hivemind_core::problem::{MemberProblem, ProblemKind};
+use hivemind_core::time::Timestamp;
+use hivemind_core::view::View;
+use hivemind_core::wire::feature::HOSTS_2;
+
+use super::regions::RegionList;
+use super::sources::{ClusterFigures, region_voters, seems_to_run};
+use super::system;
+use super::text::{MetricsText, labels};
+use crate::conversions::state;
+use crate::member_figures::{Limited, Ranked, ServiceFigures};
+
+#[derive(Clone)]
+struct DownHost {
+    name: String,
+    is_ephemeral: bool,
+}
+
+impl Ranked for DownHost {
+    const LIMIT: usize = 1_000;
+
+    fn rank(&self) -> impl Ord + use<> {
+        !self.is_ephemeral
+    }
+}
+
+pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backup: Option<Timestamp>) {
+    let view = &cluster.view;
+    let down_hosts = down_hosts(cluster);
+    write_hosts(text, &down_hosts);
+    // The limit applies again, because the list may be from another member.
+    let services = Limited::merge(cluster.services().as_slice());
+    write_services(text, &services.items);
+    if let Some((problems, _)) = cluster.problems.as_deref() {
+        write_problems(text, problems);
+    }
+    if let Some(groups) = &cluster.groups {
+        write_groups(text, view, groups);
+    }
+    let regions = RegionList::new(cluster.regions());
+    regions.write(text);
+    let disks = cluster.members.iter().filter_map(|(node, figures)| Some((view.member(*node)?.name.as_str(), figures.disk?)));
+    system::write_disks(text, &disks.collect::<Vec<_>>());
+    text.gauge(
+        "hivemind_last_backup_timestamp_seconds",
+        "When the last complete backup was saved. 0: the voter knows of none.",
+        last_backup.map_or(0, |time| time.0 / 1000),
+    );
+    write_unknown(text, cluster, &regions);
+    let omitted = [
+        ("hosts", down_hosts.omitted),
+        ("services", services.omitted),
+        ("streams", regions.streams.omitted),
+        ("consumers", regions.consumers.omitted),
+    ];
+    let omitted = omitted.map(|(part, count)| (labels(&[("part", part)]), count));
+    text.gauges("hivemind_omitted", "Items that have no series because of the limits.", omitted);
+}
+
+fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &RegionList<'_>) {
+    let view = &cluster.view;
+    let voters = region_voters(view);
+    // A voter of the cluster is scraped itself, and a host that is down has its own alert.
+    let lacks_disk = |node: &NodeId| {
+        !view.cluster_state.is_voter(*node) && seems_to_run(view, *node) && cluster.members.iter().all(|(other, _)| other != node)
+    };
+    let parts = [
+        ("hosts", view.condition.stale || !view.cluster_state.has_feature(HOSTS_2)),
+        ("services", cluster.services().is_none()),
+        ("problems", !matches!(cluster.problems.as_deref(), Some((_, true)))),
+        ("groups", cluster.groups.is_none()),
+        ("disks", voters.values().flatten().any(lacks_disk)),
+        ("consumers", regions.may_omit_backlog()),
+    ];
+    let parts = parts.map(|(part, is_unknown)| (labels(&[("part", part)]), u8::from(is_unknown)));
+    let of_regions = voters.keys().map(|name| (labels(&[("part", "region"), ("region", name)]), u8::from(!regions.has(name))));
+    text.gauges(
+        "hivemind_unknown",
+        "1 if the voter cannot find out this part of the cluster's metrics.",
+        parts.into_iter().chain(of_regions),
+    );
+}
+
+/// Without a quorum, no host is marked as failed. So the members that this voter cannot reach count too.
+fn down_hosts(cluster: &ClusterFigures) -> Limited<DownHost> {
+    let view = &cluster.view;
+    let is_ephemeral = |key| cluster.ephemeral_hosts.as_ref().is_some_and(|hosts| hosts.contains_key(key));
+    let absent = view.cluster_state.absent_hosts().values().map(|host| &*host.member);
+    let unreachable = view.members().filter(|member| state(view, member.node) == MemberState::Unreachable);
+    let by_name: BTreeMap<_, _> = absent.chain(unreachable).map(|member| (&member.name, is_ephemeral(&member.key))).collect();
+    Limited::new(by_name.into_iter().map(|(name, is_ephemeral)| DownHost { name: name.to_string(), is_ephemeral }).collect())
+}
+
+fn write_hosts(text: &mut MetricsText, down: &Limited<DownHost>) {
+    text.gauge("hivemind_hosts_down", "Hosts that are down, with the ephemeral ones.", down.items.len() + down.omitted);
+    let hosts = down.items.iter().map(|host| (labels(&[("host", &host.name), ("ephemeral", &host.is_ephemeral.to_string())]), 1));
+    text.gauges("hivemind_host_down", "1 for each host that is down, until it returns or is gone.", hosts);
+}
+
+fn write_services(text: &mut MetricsText, services: &[ServiceFigures]) {
+    let instances = services.iter().flat_map(|service| {
+        let counts = [("healthy", service.healthy), ("failing", service.failing), ("down", service.down), ("drained", service.drained)];
+        counts.map(|(state, count)| (labels(&[("service", &service.name), ("state", state)]), count))
+    });
+    text.gauges("hivemind_service_instances", "Instances of a service: healthy, failing, down with their host, or drained.", instances);
+    let lost = services.iter().map(|service| (labels(&[("service", &service.name)]), u8::from(service.is_lost)));
+    text.gauges("hivemind_service_lost", "1 if a service has lost its last healthy instance.", lost);
+}
+
+/// The list of the cluster has a limit of its own.
+fn write_problems(text: &mut MetricsText, problems: &[MemberProblem]) {
+    let count = |kind| problems.iter().filter(|one| one.problem.finding.kind == kind).count();
+    let by_kind = ProblemKind::ALL.map(|kind| (labels(&[("kind", kind.name())]), count(kind)));
+    text.gauges("hivemind_cluster_problems", "Lasting problems of all hosts by kind.", by_kind);
+    let mut by_host: BTreeMap<String, usize> = BTreeMap::new();
+    for one in problems {
+        *by_host.entry(labels(&[("host", one.member.as_str()), ("kind", one.problem.finding.kind.name())])).or_default() += 1;
+    }
+    text.gauges("hivemind_host_problems", "Lasting problems of each host that reports any, by kind.", by_host);
+}
+
+fn write_groups(text: &mut MetricsText, view: &View, groups: &[VoterGroup]) {
+    let started = region_voters(view);
+    let samples = |value: fn(&VoterGroup) -> u64| {
+        let groups = groups.iter().filter(|group| group.region.as_deref().is_none_or(|name| started.contains_key(name)));
+        // The name of a region has no space.
+        groups.map(move |group| (labels(&[("group", group.region.as_deref().unwrap_or("control plane"))]), value(group)))
+    };
+    text.gauges(
+        "hivemind_group_has_quorum",
+        "1 if the control plane, or a region, has a leader with a majority.",
+        samples(|group| group.has_quorum.into()),
+    );
+    text.gauges(
+        "hivemind_group_tolerated_failures",
+        "How many more voters of the group may fail.",
+        samples(|group| group.tolerated_failures),
+    );
+    text.gauges("hivemind_group_voters", "The voters of the group, running or not.", samples(|group| group.copies.len() as u64));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limits_keep_the_lost_service_and_the_lasting_host() {
+        let service = |number| ServiceFigures { name: format!("s\"{number}"), is_lost: number == 2_999, ..ServiceFigures::default() };
+        let of_member = Limited { items: (0..3_000).map(service).collect(), omitted: 5 };
+        let services = Limited::merge(&[&of_member]);
+        assert_eq!(services.omitted, 2_005);
+        let host = |number| DownHost { name: format!("h{number}"), is_ephemeral: number != 2_999 };
+        let mut text = MetricsText::default();
+        write_services(&mut text, &services.items);
+        write_hosts(&mut text, &Limited::new((0..3_000).map(host).collect()));
+
+        let series: Vec<&str> = text.0.lines().filter(|line| !line.starts_with('#')).collect();
+        assert_eq!(series.len(), 5_000 + 1_000 + 1);
+        assert!(series.contains(&r#"hivemind_service_lost{service="s\"2999"} 1"#));
+        assert!(series.contains(&r#"hivemind_host_down{host="h2999",ephemeral="false"} 1"#));
+        assert!(series.contains(&"hivemind_hosts_down 3000"));
+    }
+}

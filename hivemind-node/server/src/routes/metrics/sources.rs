@@ -1,0 +1,171 @@
+//! Collects the figures for a scrape. A voter also asks other members.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use axum::body::{Body, to_bytes};
+use axum::http::{Request, header};
+use hivemind_api::model::{MemberState, VoterGroup};
+use hivemind_core::ids::{NodeId, PublicKey};
+use hivemind_core::problem::MemberProblem;
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::wire::region::RegionName;
+use hivemind_sections::{Section as _, ServiceSection};
+use hivemind_services::catalog::has_all_configs;
+use imbl::OrdMap;
+use tokio::time::timeout;
+
+use crate::app_state::AppState;
+use crate::conversions::state;
+use crate::forwarding::{exchange, experts};
+use crate::inquiry::Inquiry;
+use crate::member_figures::{Limited, MemberFigures, PATH, RegionFigures, ServiceFigures};
+use crate::operation::Expert;
+use crate::routes::fault_tolerance::Survey;
+
+/// A busy state machine must not delay the other metrics for longer.
+pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A voter that does not know the services asks this many members, so that one of them may fail.
+const SERVICE_SOURCES: usize = 2;
+/// The figures of a member with all regions need less.
+const MAX_BYTES: usize = 8 << 20;
+
+/// The figures of this node, without services.
+pub(super) async fn node_figures(app: &AppState) -> MemberFigures {
+    let copies = timeout(MACHINE_TIMEOUT, app.handle.region_copies()).await.unwrap_or_default();
+    MemberFigures {
+        disk: app.handle.measurements().disk(),
+        last_backup: app.last_backup.get(app.handle.wall_time()),
+        regions: copies.iter().map(|copy| (copy.name.clone(), RegionFigures::of(copy))).collect(),
+        services: None,
+    }
+}
+
+/// All that this node knows for the metrics of the cluster.
+pub(super) async fn own_figures(app: &AppState, view: &View) -> MemberFigures {
+    let mut figures = node_figures(app).await;
+    if knows_services(view) {
+        figures.services = app.catalog.current().as_ref().map(ServiceFigures::all);
+    }
+    figures
+}
+
+fn reads_services(member: &MemberInfo) -> bool {
+    member.roles.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()))
+}
+
+fn knows_services(view: &View) -> bool {
+    has_all_configs(view) && view.member(view.node).is_some_and(reads_services)
+}
+
+pub(super) fn seems_to_run(view: &View, node: NodeId) -> bool {
+    view.member(node).is_some() && matches!(state(view, node), MemberState::Reachable | MemberState::Unknown)
+}
+
+/// The voters of each region that has started, by its name.
+pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
+    let created = view.cluster_state.regions().values().filter(|region| region.has_started);
+    let created = created.map(|region| (region.name.as_str(), region.voters.iter().copied().collect()));
+    created.chain([(RegionName::GLOBAL, view.cluster_state.voters().collect())]).collect()
+}
+
+/// What a voter has found out. `None` stands for no answer.
+pub(super) struct ClusterFigures {
+    pub(super) view: Arc<View>,
+    pub(super) ephemeral_hosts: Option<OrdMap<PublicKey, Duration>>,
+    pub(super) groups: Option<Arc<Vec<VoterGroup>>>,
+    pub(super) problems: Option<Arc<(Vec<MemberProblem>, bool)>>,
+    /// This node, and then the members that have answered.
+    pub(super) members: Vec<(NodeId, Arc<MemberFigures>)>,
+}
+
+impl ClusterFigures {
+    /// All questions run at the same time, so this waits for at most a second.
+    pub(super) async fn collect(app: &Arc<AppState>, view: Arc<View>) -> Self {
+        start(app, &app.inquiries.groups, |app| async move { Some(Survey::of_node(&app).await.ok()?.groups()) });
+        start(app, &app.inquiries.problems, |app| async move { app.handle.problems().await });
+        let asked = choose_members(app, &view);
+        for (&node, inquiry) in &asked {
+            start(app, inquiry, move |app| fetch(app, node));
+        }
+        let ephemeral =
+            async { timeout(MACHINE_TIMEOUT, app.handle.query(|machine| machine.queries().ephemeral_hosts())).await.ok()?.ok()? };
+        let (own, ephemeral_hosts) = tokio::join!(own_figures(app, &view), ephemeral);
+        let mut members = vec![(view.node, Arc::new(own))];
+        for (node, inquiry) in asked {
+            members.extend(inquiry.answer().await.map(|figures| (node, figures)));
+        }
+        let groups = app.inquiries.groups.answer().await;
+        let problems = app.inquiries.problems.answer().await;
+        ClusterFigures { view, ephemeral_hosts, groups, problems, members }
+    }
+
+    pub(super) fn services(&self) -> Option<&Limited<ServiceFigures>> {
+        let readers = self.members.iter().filter(|(node, _)| self.view.member(*node).is_some_and(reads_services));
+        readers.filter_map(|(_, figures)| figures.services.as_ref()).next()
+    }
+
+    /// The own copy of each region, or else the newest one among its voters.
+    pub(super) fn regions(&self) -> BTreeMap<&str, &RegionFigures> {
+        let (_, own) = &self.members[0];
+        let mut regions: BTreeMap<_, _> = own.regions.iter().map(|(name, copy)| (name.as_str(), copy)).collect();
+        for (name, voters) in region_voters(&self.view) {
+            let answers = self.members.iter().filter(|(node, _)| voters.contains(node));
+            let copies = answers.filter_map(|(_, figures)| figures.regions.get(name)).filter(|copy| copy.is_only_about(name));
+            if let Some(newest) = copies.max_by_key(|copy| copy.revision) {
+                regions.entry(name).or_insert(newest);
+            }
+        }
+        regions
+    }
+}
+
+/// The running voters of all regions, and members with the services if this node lacks them.
+fn choose_members(app: &AppState, view: &View) -> BTreeMap<NodeId, Arc<Inquiry<MemberFigures>>> {
+    let mut inquiries = app.inquiries.members.lock().unwrap_or_else(PoisonError::into_inner);
+    inquiries.retain(|node, _| view.cluster_state.is_member(*node));
+    let can_answer = |node: &NodeId| *node != view.node && seems_to_run(view, *node) && !view.cluster_state.is_behind_nat(*node);
+    let mut chosen: Vec<NodeId> = region_voters(view).into_values().flatten().filter(can_answer).collect();
+    if !knows_services(view) {
+        let readers = experts(Expert::KnowsConfigs, view).into_iter().filter(|member| reads_services(member));
+        let mut readers: Vec<NodeId> = readers.map(|member| member.node).filter(can_answer).collect();
+        // A member that could not help goes to the end of the queue.
+        readers.sort_by_cached_key(|node| inquiries.get(node)?.failed_at(|figures| figures.services.is_some()));
+        chosen.extend(readers.into_iter().take(SERVICE_SOURCES));
+    }
+    chosen.into_iter().map(|node| (node, Arc::clone(inquiries.entry(node).or_default()))).collect()
+}
+
+fn start<T, F>(app: &Arc<AppState>, inquiry: &Inquiry<T>, ask: impl FnOnce(Arc<AppState>) -> F)
+where
+    T: Send + Sync + 'static,
+    F: Future<Output = Option<T>> + Send + 'static,
+{
+    // Boxed, because each layer around it would copy the state of a handshake.
+    let Some(attempt) = inquiry.begin(Box::pin(ask(Arc::clone(app)))) else { return };
+    let mut shutdown = app.shutdown.clone();
+    // Not supervised: it has a timeout, and the next scrape asks again.
+    app.tasks.spawn(async move {
+        tokio::select! {
+            () = attempt => {}
+            () = shutdown.stopped() => {}
+        }
+    });
+}
+
+async fn fetch(app: Arc<AppState>, node: NodeId) -> Option<MemberFigures> {
+    let view = app.handle.view()?;
+    let member = view.member(node)?;
+    let tunnel = app.handle.open_tunnel(&[member], member.addresses.len()).await?;
+    let request = Request::get(PATH).header(header::CONNECTION, "close").body(Body::empty()).ok()?;
+    let response = exchange(tunnel, request).await.filter(|response| response.status().is_success())?;
+    let body = to_bytes(Body::new(response.into_body()), MAX_BYTES).await.ok()?;
+    let figures: MemberFigures = serde_json::from_slice(&body).ok()?;
+    if let Some(time) = figures.last_backup.filter(|_| view.cluster_state.is_voter(node)) {
+        // If the disk fails, the other voter still has the time.
+        let _ = app.last_backup.advance(time, app.handle.wall_time()).await;
+    }
+    Some(figures)
+}

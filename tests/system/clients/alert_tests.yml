@@ -1,0 +1,288 @@
+# For `promtool test rules`. Each test lists all alerts that fire: none at first, some during the fault, and none after it.
+# Most faults last from minute 5 to minute 24.
+rule_files: [../../../hivemind-node/packaging/monitoring/alerts.yml]
+tests:
+  - name: one of two clusters is not scraped
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_is_voter{job="d", instance="a"}', values: 1x4 stale _x19 1x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: &firing 'sum without (alertstate) (ALERTS{alertstate="firing"})' }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindNoVoterScraped", severity="critical", job="d"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a lost quorum is not also a lack of tolerance
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="eu"}', values: 1x4 0x19 1x40 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="eu"}', values: 1x4 0x19 1x40 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="eu"}', values: 3x70 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindQuorumLost", severity="critical", job="c", group="eu"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a single voter is not expected to tolerate a failure
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="eu"}', values: 1x70 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="eu"}', values: 1x4 0x19 1x40 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="eu"}', values: 3x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="one"}', values: 1x70 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="one"}', values: 0x70 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="one"}', values: 1x70 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindNoFailureTolerated", severity="warning", job="c", group="eu"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a voter that is cut off neither causes nor hides an alert
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_is_voter{job="c", instance="b"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="b"}', values: 1x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="eu"}', values: 1x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="b", group="eu"}', values: 0x70 }
+      - { series: 'hivemind_host_down{job="c", instance="b", host="a", ephemeral="false"}', values: 1x70 }
+      - { series: 'hivemind_service_lost{job="c", instance="a", service="db"}', values: 0x4 1x19 0x40 }
+      - { series: 'hivemind_service_lost{job="c", instance="b", service="db"}', values: 1x4 0x19 1x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindServiceLost", severity="critical", job="c", service="db"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a host that is down has one alert, and an ephemeral one has none
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_host_down{job="c", instance="a", host="db1", ephemeral="false"}', values: _x5 1x19 stale }
+      - { series: 'hivemind_host_problems{job="c", instance="a", host="a", kind="absent_host"}', values: _x5 1x19 stale }
+      - { series: 'hivemind_host_down{job="c", instance="a", host="spot1", ephemeral="true"}', values: 1x70 }
+      - { series: 'hivemind_service_instances{job="c", instance="a", service="web", state="down"}', values: 1x70 }
+      - { series: 'hivemind_service_lost{job="c", instance="a", service="web"}', values: 0x70 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindHostDown", severity="critical", job="c", host="db1"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: each problem has one alert
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_host_problems{job="c", instance="a", host="h", kind="disk_full"}', values: _x5 1x19 stale }
+      - { series: 'hivemind_host_problems{job="c", instance="a", host="h", kind="disk_hangs"}', values: _x5 1x19 stale }
+      - { series: 'hivemind_host_problems{job="c", instance="a", host="h", kind="clock"}', values: _x5 1x19 stale }
+      - { series: 'hivemind_host_problems{job="c", instance="a", host="h", kind="absent_host"}', values: _x5 1x19 stale }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindDiskFull", severity="critical", job="c", host="h"}', value: 1 }
+          - { labels: '{alertname="HivemindUrgentProblem", severity="critical", job="c", host="h", kind="disk_hangs"}', value: 1 }
+          - { labels: '{alertname="HivemindProblem", severity="warning", job="c", host="h", kind="clock"}', value: 1 }
+          - { labels: '{alertname="HivemindProblem", severity="warning", job="c", host="h", kind="absent_host"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a region is unknown
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_unknown{job="c", instance="a", part="region", region="eu"}', values: 0x4 1x19 0x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindStateUnknown", severity="warning", job="c", part="region", region="eu"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a vote moves to a host that is not scraped
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_voters{job="c", instance="a"}', values: 2x70 }
+      - { series: 'hivemind_is_voter{job="c", instance="b"}', values: 1x4 0x19 1x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindVoterNotScraped", severity="warning", job="c"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: instances fail
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_service_instances{job="c", instance="a", service="web", state="failing"}', values: 0x4 1x19 0x40 }
+      - { series: 'hivemind_service_lost{job="c", instance="a", service="web"}', values: 0x70 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindInstancesFailing", severity="warning", job="c", service="web"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: room runs out
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_disk_free_bytes{job="c", instance="a", host="h"}', values: 11x4 9x19 11x40 }
+      - { series: 'hivemind_disk_size_bytes{job="c", instance="a", host="h"}', values: 100x70 }
+      - { series: 'hivemind_region_bytes{job="c", instance="a", region="eu"}', values: 84x4 86x19 84x40 }
+      - { series: 'hivemind_region_max_bytes{job="c", instance="a", region="eu"}', values: 100x70 }
+      - { series: 'hivemind_region_sessions{job="c", instance="a", region="eu"}', values: 40000x4 40001x19 40000x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindDiskLow", severity="warning", job="c", host="h"}', value: 1 }
+          - { labels: '{alertname="HivemindRegionAlmostFull", severity="warning", job="c", region="eu"}', value: 1 }
+          - { labels: '{alertname="HivemindManySessions", severity="warning", job="c", region="eu"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a consumer that is behind but advances is not stuck
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_consumer_lag{job="c", instance="a", region="eu", stream="s", consumer="stuck"}', values: 0x70 }
+      - { series: 'hivemind_consumer_pending{job="c", instance="a", region="eu", stream="s", consumer="stuck"}', values: 0x4 1x19 0x40 }
+      - { series: 'hivemind_consumer_revision{job="c", instance="a", region="eu", stream="s", consumer="stuck"}', values: 7x70 }
+      - { series: 'hivemind_consumer_lag{job="c", instance="a", region="eu", stream="s", consumer="busy"}', values: 900x70 }
+      - { series: 'hivemind_consumer_pending{job="c", instance="a", region="eu", stream="s", consumer="busy"}', values: 9x70 }
+      - { series: 'hivemind_consumer_revision{job="c", instance="a", region="eu", stream="s", consumer="busy"}', values: 0+1x70 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindConsumerStuck", severity="warning", job="c", region="eu", stream="s", consumer="stuck"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a consumer misses records
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_consumer_gaps_total{job="c", instance="a", region="eu", stream="s", consumer="slow"}', values: 3x9 4x60 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindConsumerMissedRecords", severity="warning", job="c", region="eu", stream="s", consumer="slow"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: leaders change
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_raft_term{job="c", instance="a"}', values: 1x4 2+1x19 21x40 }
+      - { series: 'hivemind_region_term{job="c", instance="a", region="eu"}', values: 1x4 2+1x19 21x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindFrequentElections", severity="warning", job="c"}', value: 1 }
+          - { labels: '{alertname="HivemindFrequentElections", severity="warning", job="c", region="eu"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a node is slow
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_sync_duration_seconds_bucket{job="c", instance="a", log="regions", le="0.25"}', values: 0+60x4 240x19 300+60x40 }
+      - { series: 'hivemind_sync_duration_seconds_bucket{job="c", instance="a", log="regions", le="2.5"}', values: 0+60x65 }
+      - { series: 'hivemind_sync_duration_seconds_bucket{job="c", instance="a", log="regions", le="+Inf"}', values: 0+60x65 }
+      - { series: 'hivemind_commit_duration_seconds_bucket{job="c", instance="a", log="regions", le="0.25"}', values: 0+60x4 240x19 300+60x40 }
+      - { series: 'hivemind_commit_duration_seconds_bucket{job="c", instance="a", log="regions", le="2.5"}', values: 0+60x65 }
+      - { series: 'hivemind_commit_duration_seconds_bucket{job="c", instance="a", log="regions", le="+Inf"}', values: 0+60x65 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindSlowSyncs", severity="warning", job="c", instance="a", log="regions"}', value: 1 }
+          - { labels: '{alertname="HivemindSlowCommits", severity="warning", job="c", instance="a", log="regions"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: requests fail
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_http_responses_total{job="c", instance="a", class="2xx"}', values: 0+100x70 }
+      - { series: 'hivemind_http_responses_total{job="c", instance="a", class="5xx"}', values: 0x4 10+10x19 200x40 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindRequestsFailing", severity="warning", job="c", instance="a"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: only the open files of hivemind count
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_build_info{job="c", instance="a"}', values: 1x70 }
+      - { series: 'process_open_fds{job="c", instance="a"}', values: 89x4 91x19 89x40 }
+      - { series: 'process_max_fds{job="c", instance="a"}', values: 100x70 }
+      - { series: 'process_open_fds{job="other", instance="a"}', values: 99x70 }
+      - { series: 'process_max_fds{job="other", instance="a"}', values: 100x70 }
+    promql_expr_test:
+      - { eval_time: 5m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindTooManyOpenFiles", severity="warning", job="c", instance="a"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: no voter has ever been scraped
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 0x24 1x40 }
+    promql_expr_test:
+      - { eval_time: 1m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindNoVoterScraped", severity="critical"}', value: 1 }
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
