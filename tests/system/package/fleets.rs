@@ -1,4 +1,4 @@
-//! Follows the guide for many hosts as printed, on machines with systemd and the Debian package.
+//! Follows the guide for many hosts as printed, on machines with systemd. The first one is set up as in the quick start.
 
 use crate::sandbox::Sandbox;
 use crate::{quickstart, warnings};
@@ -22,7 +22,9 @@ fn create_token(voter: &Sandbox, start: &str) -> String {
 fn hosts_with_the_same_files_join_by_themselves_and_nothing_warns() {
     let machines: [Sandbox; 4] = Sandbox::network();
     let [first, second, third, host] = &machines;
-    for machine in &machines {
+    let [unpack] = quickstart::commands(1);
+    first.sh(&format!("cd /opt/dist; {unpack}"));
+    for machine in [second, third, host] {
         machine.sh("dpkg -i /opt/hivemind.deb");
     }
     host.sh("systemctl enable --now hivemind");
@@ -33,7 +35,7 @@ fn hosts_with_the_same_files_join_by_themselves_and_nothing_warns() {
     for voter in [first, second, third] {
         install_file(voter, "/etc/hivemind/conf.d/voter.toml");
     }
-    first.sh("mount -t tmpfs -o mode=755 volume /var/lib/hivemind; mkdir -m 700 /var/lib/hivemind/lost+found");
+    first.sh("mount --mkdir -t tmpfs -o mode=755 volume /var/lib/hivemind; mkdir -m 700 /var/lib/hivemind/lost+found");
     let [init, _] = quickstart::commands(2);
     first.sh(init);
     let for_voters = create_token(first, "hivemind token create --voter");

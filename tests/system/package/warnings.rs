@@ -6,11 +6,12 @@ use serde_json::Value;
 use crate::sandbox::Sandbox;
 
 /// The routes from which the console takes its warnings, each with the `jq` condition for an answer without any.
-const CONSOLE: [(&str, &str); 5] = [
+const CONSOLE: [(&str, &str); 6] = [
     ("status", ".condition | .degraded == false and .stale == false"),
     ("problems", ".problems == [] and .complete"),
     ("voters", r#"[.groups[] | .tolerated_failures == 1 and all(.copies[]; .state == "current")] | unique == [true]"#),
     ("services", ".complete"),
+    ("targets", ".hosts | length >= 3"),
     ("timeline", ".missing == []"),
 ];
 

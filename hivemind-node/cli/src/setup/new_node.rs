@@ -58,15 +58,14 @@ impl NewNode {
         repeated.iter().try_for_each(|option| draft.check_agreement(settings, option))?;
         let service = if args.foreground { None } else { InstalledService::detect(&config, &settings.data_dir) };
         let has_default_roles = args.roles.is_empty() && draft.added.iter().any(|added| added.value.is_none());
-        // A host that joins again may have roles in its data folder.
+        // A host that joins again without options keeps its former ones.
+        let gets_defaults = is_new || !draft.added.is_empty() || !given.is_kept();
         let has_kept_roles = settings.roles.keys().any(|role| role != VOTER_ROLE && !draft.sources.roles().contains(role));
-        let observes_by_default = options.may_observe && settings.voter && !has_named_roles && !has_kept_roles;
+        let observes_by_default = gets_defaults && options.may_observe && settings.voter && !has_named_roles && !has_kept_roles;
         if observes_by_default {
             draft.add(Assignment::role(VOTER_ROLE));
         }
-        // A host that joins again without options keeps its former ones.
-        let is_first_setup = is_new || !draft.added.is_empty() || !given.is_kept();
-        if let Some(socket) = service.as_ref().and_then(InstalledService::socket_path).filter(|_| is_first_setup) {
+        if let Some(socket) = service.as_ref().and_then(InstalledService::socket_path).filter(|_| gets_defaults) {
             draft.add(Assignment::new("http.socket", socket));
         }
         if is_new {
@@ -76,6 +75,10 @@ impl NewNode {
         describe_addresses(&effective.settings, args, printer);
         draft.added.retain(|added| !added.is_default());
         if !is_new {
+            // Root may have created /etc/hivemind for the file, so that the service's user cannot add a folder there.
+            for folder in role_folders(&effective.settings).iter().filter(|folder| folder.parent() == config.parent()) {
+                create_folder(folder, 0o755, service.as_ref())?;
+            }
             printer.note(&format!("using the settings in {}", config.display()));
             return Ok(NewNode { effective, config, text: None, kept: draft.added, service, observes_by_default });
         }
