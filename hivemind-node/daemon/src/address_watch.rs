@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use crate::settings_file::EffectiveSettings;
 
-/// The time between two looks at the machine. A change counts at the second look, so it takes no longer than failure detection.
+/// The time between two looks at the machine. A change counts at the second look.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns when the node must not continue with the addresses `in_use`. `find` is its [`EffectiveSettings::address_finder`].

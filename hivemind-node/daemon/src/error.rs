@@ -24,7 +24,9 @@ pub enum DaemonError {
     )]
     NotJoined,
     /// The membership has ended.
-    #[error("this host left the cluster or was evicted; to add it again, move the data folder aside, then run `hivemind join TOKEN`")]
+    #[error(
+        "this host left the cluster or was evicted; to add it again, move the content of the data folder aside, then run `hivemind join TOKEN`"
+    )]
     Left,
     /// The node could not start.
     #[error(transparent)]

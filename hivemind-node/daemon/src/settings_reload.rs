@@ -21,7 +21,7 @@ enum ReloadError {
     SettingsFile(#[from] SettingsFileError),
     /// The settings have a different node name.
     #[error(
-        "{origin}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the data \
+        "{origin}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the content of the data \
          folder aside, then run `hivemind join TOKEN`"
     )]
     Renamed {

@@ -132,7 +132,7 @@ fn check_data_folder(data_dir: &Path, name: &NodeName) -> Result<(), CliError> {
         }
         Some((Some(identity), _)) => Err(CliError::Refused(format!(
             "{} contains the data of {}, which joined cluster {}. If it is still a member, start the daemon. If it has left, was evicted, or \
-             joined after the backup from which the cluster was restored, move the folder aside, and run this command again. For a second node on this machine, pass another folder with --data-dir",
+             joined after the backup from which the cluster was restored, move the content of the folder aside, and run this command again. For a second node on this machine, pass another folder with --data-dir",
             data_dir.display(),
             identity.name,
             identity.cluster

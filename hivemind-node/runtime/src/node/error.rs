@@ -105,7 +105,7 @@ pub enum NodeStartError {
     Authority(#[from] CaError),
     /// The data folder is a copy of that of a running node, which keeps the identity.
     #[error(
-        "the node {name} already runs at {address}, and this is a copy of its data folder; move the copy aside, and join this host under another \
+        "the node {name} already runs at {address}, and this is a copy of its data folder; move the content of the copy aside, and join this host under another \
          name with a new token"
     )]
     RunsElsewhere {
@@ -138,6 +138,6 @@ pub enum NodeStartError {
     #[error(transparent)]
     Machine(#[from] StartError),
     /// The state machine panicked: a bug of this program.
-    #[error("the node panicked while it started, which is a bug: {0}; move its data folder aside to join as a new member")]
+    #[error("the node panicked while it started, which is a bug: {0}; move the content of its data folder aside to join as a new member")]
     Panicked(String),
 }

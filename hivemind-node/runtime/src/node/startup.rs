@@ -263,7 +263,7 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
                     let Some(copy) = changed.ok().and_then(|()| *copies.borrow_and_update()) else { return };
                     let problem = format!(
                         "two machines have the data folder of this host: this one{own}, which goes on, and {}, which was refused. On the one that \
-                         should be another host, move the folder and node.toml aside, and join under another name",
+                         should be another host, move the content of the folder and node.toml aside, and join under another name",
                         copy.ip()
                     );
                     handle.set_problem(ProblemKind::CopiedIdentity, Some(problem));

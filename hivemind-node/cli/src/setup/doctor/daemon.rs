@@ -50,7 +50,7 @@ fn check_status(settings: &NodeSettings, status: &Status) -> CheckResult {
     if status.name != settings.name.as_str() {
         let message = format!(
             "the daemon runs {0}, but the settings are for {1}, so it would not start again. Set `name` to {0}. To rename the host, run `hivemind \
-             leave`, move the data folder aside, and join under the new name",
+             leave`, move the content of the data folder aside, and join under the new name",
             status.name, settings.name
         );
         return fail("daemon", message);

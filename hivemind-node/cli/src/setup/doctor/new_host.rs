@@ -44,7 +44,7 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
         Ok(Some(_)) => fail(
             "data",
             format!(
-                "{shown} has the data of a node, but the settings file is missing: restore it, or move the folder aside to create a new node"
+                "{shown} has the data of a node, but the settings file is missing: restore it, or move the content of the folder aside to create a new node"
             ),
         ),
         Err(error) => fail("data", error.to_string()),
