@@ -35,7 +35,7 @@ export async function repeat(signal, ms, task) {
 /** Whether an error only says that there is nothing to show to this user. @param {unknown} error */
 const isRefusal = (error) => [400, 403, 404, 409].includes(statusOf(error));
 
-/** @template T @typedef {{data?: T, refusal?: string, refresh: () => void, isCurrent: () => boolean}} Resource */
+/** @template T @typedef {{data?: T, askedAt?: number, refusal?: string, refresh: () => void, isCurrent: () => boolean}} Resource */
 
 /** The latest answer for a path. @template T @param {AbortSignal} signal @param {string} path @returns {Resource<T>} */
 export function resource(signal, path, ms = 3000) {
@@ -45,7 +45,10 @@ export function resource(signal, path, ms = 3000) {
     while (isOutdated && !isLoading) {
       [isLoading, isOutdated] = [true, false];
       try {
-        [state.data, state.refusal] = [await get(path, signal), undefined];
+        const askedAt = performance.now();
+        state.data = await get(path, signal);
+        state.askedAt = askedAt;
+        state.refusal = undefined;
       } catch (error) {
         if (!isRefusal(error)) throw error;
         [state.data, state.refusal] = [undefined, messageOf(error)];
@@ -129,8 +132,9 @@ async function readEvents(response, handlers, afterChunk) {
 /**
  * A list that an event stream keeps current. After a new connection, the old items stay until the new ones are complete.
  * @template T @param {AbortSignal} signal @param {string} path @param {string} event @param {(item: T) => string} keyOf
+ * @param {{removed?: (item: T) => void, synced?: () => void}} listeners
  */
-export function liveList(signal, path, event, keyOf, onChange = () => {}) {
+export function liveList(signal, path, event, keyOf, listeners = {}) {
   /** @type {Map<string, T>} */
   let items = new Map();
   /** @type {{items?: Map<string, T>, complete?: boolean}} */
@@ -138,8 +142,15 @@ export function liveList(signal, path, event, keyOf, onChange = () => {}) {
   const stream = follow(signal, () => path, {
     open: () => (items = new Map()),
     [event]: (item) => items.set(keyOf(item), item),
-    removed: (item) => items.delete(keyOf(item)) && onChange(),
-    synced: ({ complete }) => Object.assign(stream, { items, complete }),
+    removed: (item) => {
+      const last = items.get(keyOf(item));
+      items.delete(keyOf(item));
+      if (last) listeners.removed?.(last);
+    },
+    synced: ({ complete }) => {
+      Object.assign(stream, { items, complete });
+      listeners.synced?.();
+    },
   });
   return Object.assign(stream, list);
 }

@@ -10,8 +10,8 @@ use crate::connection::pagination::fetch_described;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// Only voters know the versions, and operators need the members most when no voter answers.
-const TIMEOUT: Duration = Duration::from_secs(4);
+/// The versions need a quorum, and operators need the members most when there is none.
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The version of each host that has reported one.
 #[derive(Default)]
@@ -26,7 +26,7 @@ impl HostVersions {
         let reason = match timeout(TIMEOUT, fetch_described(client)).await {
             Ok(Ok(all)) => return Self(all.hosts.into_iter().filter_map(|host| Some((host.target.name, host.version?))).collect()),
             Ok(Err(CliError::Refused(reason))) => reason,
-            Ok(Err(_)) | Err(_) => "no voter has answered".to_owned(),
+            Ok(Err(_)) | Err(_) => "the voters have not answered in time".to_owned(),
         };
         printer.note(&format!("the versions are unknown: {reason}"));
         Self::default()

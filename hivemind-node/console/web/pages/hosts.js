@@ -54,7 +54,7 @@ const labelLinks = ({ name }) => labelsOf(name).map((label) => h("a.chip", { hre
 const descriptionHint = () => hint(descriptions.failure && `Versions and labels are missing or old: ${descriptions.failure}`);
 
 function rightsNote() {
-  const lack = lackOfRights("drain or remove hosts");
+  const lack = lackOfRights("remove a host");
   return lack && h("p.note", {}, advice(lack));
 }
 
@@ -94,7 +94,7 @@ function allHosts(signal) {
       heading(
         `Hosts${neighborhood && ` of neighborhood ${neighborhood}`}${label && ` with the label ${label}`}`,
         (neighborhood || label) && h("a", { href: here({ neighborhood: "", label: "" }) }, "All hosts"),
-        field("Name, label, role, address", "search"),
+        field("Name, label or role", "search"),
         choice("State", "state", [["", "All states"], ...HOST_STATES]),
       ),
       h("section.card", {}, descriptionHint(), found ? hostTable(found) : pending(list.members)),

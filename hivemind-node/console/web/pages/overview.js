@@ -48,9 +48,10 @@ function progressCard(copies) {
 /** Counts the items in a state. It is red if one is down. @param {string} label @param {{state: string}[] | undefined} items @param {string} good */
 function stateTile(label, items, good) {
   if (!items) return tile(label, "…", "");
-  const amount = (/** @type {string} */ wanted) => items.filter(({ state }) => state === wanted).length;
-  const down = amount("down");
-  return tile(label, `${number(amount(good))} of ${number(items.length)}`, `${down ? number(down) : "none"} down`, down > 0);
+  const byState = Map.groupBy(items, ({ state }) => state);
+  const others = [...byState].filter(([state]) => state !== good).map(([state, some]) => `${number(some.length)} ${state}`);
+  const share = `${number(byState.get(good)?.length ?? 0)} of ${number(items.length)}`;
+  return tile(label, share, others.join(", ") || "none down", byState.has("down"));
 }
 
 /** @type {Page} */

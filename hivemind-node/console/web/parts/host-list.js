@@ -34,8 +34,20 @@ export const failedHosts = (signal) => resource(signal, v1(["failed"]));
 /** @param {AbortSignal} signal */
 export function liveHosts(signal) {
   const failed = failedHosts(signal);
-  const members = liveList(signal, v1(["members"]), "member", (/** @type {Member} */ { name }) => name, failed.refresh);
-  const all = () => members.items && hostsOf(members.items.values(), failed.data?.failed ?? []);
+  /** A former member stays until a newer list says whether it has failed. @type {{member: Member, removedAt: number}[]} */
+  let former = [];
+  const members = liveList(signal, v1(["members"]), "member", (/** @type {Member} */ { name }) => name, {
+    synced: failed.refresh,
+    removed: (member) => {
+      former.push({ member, removedAt: performance.now() });
+      failed.refresh();
+    },
+  });
+  const all = () => {
+    if (!members.items || !(failed.data || failed.refusal)) return undefined;
+    former = former.filter(({ removedAt }) => removedAt > (failed.askedAt ?? Infinity));
+    return hostsOf([...former.map(({ member }) => member), ...members.items.values()], failed.data?.failed ?? []);
+  };
   return { members, all };
 }
 

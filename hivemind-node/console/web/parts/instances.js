@@ -49,7 +49,7 @@ export function instanceTable(instances, by, ifEmpty) {
         order: (one) => rankOf(healthOf(one)),
       },
       Address: ({ name, port, address, host_name, tags, all_tags, meta, id }) => [
-        h("span.mono", {}, host_name ? `${host_name}:${port}` : address),
+        h("span.mono", {}, host_name ? `${host_name}:${port}` : (address ?? `port ${port}`)),
         " ",
         chips([...(all_tags ?? tags), ...Object.entries(meta ?? {}).map(([key, value]) => `${key}=${value}`)]),
         id && id !== `${name}:${port}` && h("p.note", {}, id),

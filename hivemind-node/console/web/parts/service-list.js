@@ -13,7 +13,11 @@ export function serviceOf(name, instances) {
   const healthy = instances.length - failed - drained;
   // A drain is what an operator wants, so it is not a failure.
   let state = healthy ? "healthy" : "drained";
-  if (failed) state = healthy ? "degraded" : "down";
+  // An instance without an address passes its check, but clients do not get it.
+  const isImpaired = instances.some(
+    (one) => one.reason && !one.served && !one.only_in_dns && ["passing", "unchecked"].includes(one.status),
+  );
+  if (failed || isImpaired) state = healthy ? "degraded" : "down";
   return { name, instances, healthy, state };
 }
 

@@ -98,10 +98,10 @@ impl MemberIndex {
             matches!(fact, Fact::Reachable(_) | Fact::Committed { event: Event::Joined { .. } | Event::Restarted { .. }, .. })
         };
         let is_failure = |fact: &Fact| matches!(fact, Fact::Committed { event: Event::Left { .. } | Event::RestartOverdue { .. }, .. });
-        let mut since_return = self.members.get(name)?.latest.iter().rev().take_while(|occurrence| !is_return(&occurrence.fact));
+        let since_return = self.members.get(name)?.latest.iter().rev().take_while(|occurrence| !is_return(&occurrence.fact));
         let loss = since_return.clone().find(|occurrence| is_loss(&occurrence.fact));
-        // Only neighbors notice the silence itself. Other nodes learn of it from the voters.
-        loss.or_else(|| since_return.find(|occurrence| is_failure(&occurrence.fact)))?.time_ms()
+        // Only neighbors notice the silence itself. Other nodes learn of it from the first event about it.
+        loss.or_else(|| since_return.filter(|occurrence| is_failure(&occurrence.fact)).last())?.time_ms()
     }
 
     pub(super) fn find(&self, name_or_id: &str) -> Option<MemberEntries> {
