@@ -59,6 +59,9 @@ story("killed hosts and their services stay, and turn red without a reload", "#/
 
   await page.reload();
   await see(page, "This host is down");
+  await see(page.locator(".failure"), "web2 is down");
+  await see(page.locator(".failure"), "is down with its host");
+  assert.doesNotMatch(await page.locator(".entries").innerText(), /is gone/);
   await see(page.locator("dl"), addresses[0]);
   await see(page.locator("dl .chip"), "host");
   await see(row(page, "127.0.1.2").locator(".bad"), "down");

@@ -44,7 +44,7 @@ export function liveHosts(signal) {
     },
   });
   const all = () => {
-    if (!members.items || !(failed.data || failed.refusal)) return undefined;
+    if (!members.items || !(failed.data || failed.refusal || !failed.isCurrent())) return undefined;
     former = former.filter(({ removedAt }) => removedAt > (failed.askedAt ?? Infinity));
     return hostsOf([...former.map(({ member }) => member), ...members.items.values()], failed.data?.failed ?? []);
   };

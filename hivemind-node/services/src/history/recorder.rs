@@ -70,8 +70,10 @@ async fn follow_instances(mut node: NodeHandle, catalog: &SharedCatalog, history
     while next_view(&mut node).await {
         let Some(current) = catalog.current() else { continue };
         let now = node.wall_time();
-        for (_, old, new) in differences(&known.instances, &current.instances) {
-            history.add(now, Fact::InstanceChanged { old: old.cloned(), new: new.cloned() });
+        for (_, old, new) in differences(&known.with_down, &current.with_down) {
+            let old = old.map(|listed| listed.detail.clone());
+            let new = new.map(|listed| listed.detail.clone());
+            history.add(now, Fact::InstanceChanged { old, new });
         }
         known = current;
     }

@@ -79,7 +79,7 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::Joined { member, .. } => about(member, "member", "joined"),
         Event::Left { member, reason: LeaveReason::Failed, reporters } => {
             let author = (!reporters.is_empty()).then(|| names(reporters));
-            TimelineEntry { failure: true, author, ..about(member, "member", "failed, and the voters removed it") }
+            TimelineEntry { failure: true, author, ..about(member, "member", "is down") }
         }
         Event::Left { member, reason: LeaveReason::Requested, .. } => about(member, "member", "left"),
         Event::Left { member, reason: LeaveReason::Evicted, .. } => about(member, "member", "was evicted"),
