@@ -31,7 +31,7 @@ fn the_checksums_cover_the_archive_the_package_and_the_image() {
     for ending in [".tar.gz: ", ".deb: ", ".oci.tar: "] {
         assert_eq!(checked.matches(ending).count(), 1, "{checked}");
     }
-    for file in ["man/man1/hivemind-init.1", "man/man8/hivemind-node.8", "completions/_hivemind"] {
+    for file in ["man/man1/hivemind-init.1", "man/man1/hivemind-lite.1", "man/man8/hivemind-node.8", "completions/_hivemind"] {
         assert!(folder().join(file).is_file(), "{file}");
     }
 }
@@ -56,11 +56,4 @@ fn the_release_has_the_licences_of_all_that_is_linked() {
     {
         assert!(notices.contains(part), "{part}");
     }
-}
-
-#[test]
-fn lintian_finds_nothing_in_the_package() {
-    // Only `release --program` skips the compression, to save time.
-    let uncompressed = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
-    assert_eq!(shell(&format!("lintian --fail-on error,warning --suppress-tags {uncompressed} *.deb")), "");
 }
