@@ -161,7 +161,12 @@ pub(crate) fn answer_question(
                 RunResponse::Targets { names: names.map_err(QuestionError::Selector)?, admitted: hosts.len() as u32 }
             }
             RunQuestion::Hosts { after } => {
-                let hosts = admitted_hosts(view, enrolled()).into_iter().filter(|(name, _)| Some(name) > after.as_ref());
+                let mut hosts = admitted_hosts(view, enrolled());
+                // With open admission, a host that is down is neither a member nor enrolled.
+                for name in view.cluster_state.absent_hosts().keys() {
+                    hosts.entry(name.clone()).or_insert_with(|| view.runs.description(name).cloned().unwrap_or_default());
+                }
+                let hosts = hosts.into_iter().filter(|(name, _)| Some(name) > after.as_ref());
                 let hosts = hosts.map(|(name, description)| KnownHost { is_reachable: is_reachable(&name), name, description });
                 let mut bytes = 0;
                 let fits = |host: &KnownHost| {

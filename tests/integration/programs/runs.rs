@@ -193,8 +193,8 @@ fn a_host_that_is_off_takes_its_commands_when_it_returns_unless_they_have_ended(
     let described = cluster.voter.poll(&["runs", "hosts", "edge1"], |host: &Value| host["last_contact_ms"].is_u64());
     assert_eq!(described["version"], version);
     assert_eq!(described["labels"], Value::from(["ship"]));
-    let members = cluster.voter.hivemind(&["members"]).success();
-    assert!(members.lines().any(|line| line.starts_with("edge1") && line.ends_with(version)), "{members}");
+    let members = || cluster.voter.hivemind(&["members"]).success();
+    until(members, || members().lines().any(|line| line.starts_with("edge1") && line.ends_with(version)).then_some(()));
     fs::write(cluster.voter.path("go"), "").unwrap();
     let script = cluster.gated_script();
     let secret = cluster.voter.hivemind(&["credential", "create", "ci", "--grant", "write global/runs"]).success();

@@ -63,6 +63,7 @@ story("killed hosts and their services stay, and turn red without a reload", "#/
   await see(page.locator(".failure"), "is down with its host");
   assert.doesNotMatch(await page.locator(".entries").innerText(), /is gone/);
   await see(page.locator("dl"), addresses[0]);
+  await see(page.locator("dl"), /^\d+\.\d+\.\d+$/);
   await see(page.locator("dl .chip"), "host");
   await see(row(page, "127.0.1.2").locator(".bad"), "down");
   await see(page.locator("pre"), "127.0.1.2");
@@ -372,7 +373,7 @@ story("an accessibility checker finds nothing serious, in light, in dark and on 
   await page.evaluate(library("axe-core").source);
   for (const view of views(run)) {
     await visit(page, `${view}${view.includes("?") ? "&" : "?"}rows=10`);
-    assert.doesNotMatch(await page.locator("body").innerText(), /\buser \d|\bPOST |region-eu|undefined|NaN|\[object/, view);
+    assert.doesNotMatch(await page.locator("body").innerText(), /\buser \d|\bPOST |region-eu|shellcommand|undefined|NaN|\[object/, view);
     assert.deepEqual(await page.locator("th:not(:has(button), :text-is('Actions'))").allInnerTexts(), [], `${view} must sort`);
     for (const [colorScheme, width] of [
       ["light", 1360],

@@ -12,6 +12,7 @@ use hivemind_core::printable::Printable;
 use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, RegionQuery, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::run::SHELL_COMMAND;
 use hivemind_runtime::{NodeHandle, ask_later};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
@@ -167,6 +168,7 @@ fn describe_run(record: &Record) -> TimelineEntry {
     let RunRecord { run, arguments, state, exit_status } = serde_json::from_slice(&record.body).unwrap_or_default();
     let part = |number| record.subject.as_str().split('.').nth(number).unwrap_or_default();
     let text = match (&state, exit_status) {
+        (None, _) if part(1) == SHELL_COMMAND => format!("the run {run} was sent: {}", arguments.join(" ")),
         (None, _) => format!("the run {run} was sent: {} {}", part(1), arguments.join(" ")),
         (Some(_), Some(status)) => format!("the run {run} ended on {} with status {status}", part(0)),
         (Some(state), None) => format!("the run {run} ended on {}: {state}", part(0)),
