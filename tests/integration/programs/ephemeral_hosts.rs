@@ -75,14 +75,21 @@ fn an_ephemeral_host_stays_for_a_restart_leaves_at_a_shutdown_and_never_votes() 
 fn a_paused_ephemeral_host_is_forgotten_and_returns_by_itself() {
     let (voter, _daemon) = voter();
     let host = machine(&voter.create_token(&["--ephemeral", "--forget-after", "1s"]), "");
+    let folder = host.path("hosts.d");
+    fs::create_dir(&folder).unwrap();
+    fs::write(folder.join("web.toml"), "[[service]]\nname = 'web'\nport = 80\n").unwrap();
+    host.write_settings(&format!("{}[roles.host]\nfolder = '{}'\n", host.read_settings(), folder.display()));
     let daemon = host.spawn_daemon(&[]);
-    member_id(&host);
+    voter.poll(&["services"], |list: &Value| list["services"][0]["host"] == "web1");
     daemon.signal(Signal::STOP);
     voter.poll(&["members", "--all", "--failed"], |hosts: &Value| hosts["ephemeral"] == json!([]) && hosts["failed"] == json!([]));
     assert!(!lists_web1(&voter));
+    for list in ["services", "problems"] {
+        voter.poll(&[list], |list: &Value| !list.to_string().contains("web1"));
+    }
     daemon.signal(Signal::CONT);
     voter.poll(&["members", "--all"], |hosts: &Value| hosts["ephemeral"][0]["member"] == true);
-    member_id(&host);
+    voter.poll(&["services"], |list: &Value| list["services"][0]["host"] == "web1");
 }
 
 #[test]

@@ -84,6 +84,10 @@ impl MemberIndex {
         self.former.insert(host.host.clone(), host);
     }
 
+    pub(super) fn remove_former(&mut self, name: &str) {
+        self.former.remove(name);
+    }
+
     pub(super) fn former_hosts(&self) -> Vec<FormerHost> {
         self.former.values().cloned().collect()
     }

@@ -104,13 +104,26 @@ impl Follower<'_> {
 
     fn record_event(&mut self, applied: &AppliedEvent) {
         let time = applied.logged.time();
-        if let Some(node) = applied.event.ended()
+        if applied.logged.is_ephemeral_departure() {
+            self.forget_services(&applied.event);
+        } else if let Some(node) = applied.event.ended()
             && let Some(host) = former_host(self.names.view(), node, time)
         {
             self.history.add(time, Fact::ServicesLeft(host));
         }
         let event = event_json(&applied.event, &mut self.names);
         self.history.add(time, Fact::Committed { position: Cursor::of(&applied.position), event });
+    }
+
+    /// An ephemeral host that is gone is in no list. It may have an entry from an earlier failure.
+    fn forget_services(&self, departure: &Event) {
+        let name = match departure {
+            Event::AbsentHostEvicted { name, .. } => Some(name.to_string()),
+            _ => departure.ended().and_then(|node| self.names.member_ref(node).name),
+        };
+        if let Some(name) = name {
+            self.history.remove_former_host(&name);
+        }
     }
 
     fn record_view(&mut self, new: Arc<View>, now: Timestamp) {

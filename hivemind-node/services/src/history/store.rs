@@ -149,6 +149,11 @@ impl History {
         self.lock().members.former_hosts()
     }
 
+    /// Takes a host out of [`History::former_hosts`].
+    pub(super) fn remove_former_host(&self, name: &str) {
+        self.lock().members.remove_former(name);
+    }
+
     /// The hosts whose last membership has ended by a failure after `since`, by name.
     pub fn failed_hosts(&self, since: Timestamp) -> Vec<FailedHost> {
         self.lock().members.failed_hosts(since)
