@@ -75,6 +75,9 @@ fn corrupt_view(settings: &Settings, view: &mut View, changed: &mut ViewChanges)
     if settings.has_bug(InjectedBug::ViewMissesRestarts) {
         view.cluster_state.forget_restarts();
     }
+    if settings.has_bug(InjectedBug::LastConfigsDropped) {
+        view.set_last_configs(OrdMap::new());
+    }
     if settings.has_bug(InjectedBug::UnreachableHostRemoved) {
         let removed: Vec<_> = view.unreachable.iter().copied().filter(|node| view.configs.contains_key(node)).collect();
         for node in removed {

@@ -7,6 +7,7 @@ mod availability;
 mod config_seqs;
 mod config_versions;
 mod dns_answers;
+mod down_hosts;
 mod durability;
 mod ephemeral_hosts;
 mod epoch_fence;
@@ -33,6 +34,7 @@ pub use availability::{AvailabilityChecker, ClientRequest};
 pub use config_seqs::ConfigSeqChecker;
 pub use config_versions::ConfigVersionChecker;
 pub use dns_answers::DnsAnswerChecker;
+pub use down_hosts::DownHostChecker;
 pub use durability::{DurabilityChecker, Replicas};
 pub use ephemeral_hosts::EphemeralHostChecker;
 pub(crate) use ephemeral_hosts::is_admitted;
@@ -93,6 +95,8 @@ pub enum Invariant {
     S14,
     /// An ephemeral host keeps its name for as long as promised. Afterwards its key is not a member, and its waiting runs never start.
     S15,
+    /// A host that is down keeps its last config, which routes no traffic.
+    S16,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.
@@ -166,6 +170,8 @@ pub struct Checkers {
     pub history: EventHistory,
     /// The checker of S1.
     pub views: ViewChecker,
+    /// The checker of S16.
+    pub down_hosts: DownHostChecker,
     /// The checker of S2.
     pub log_agreement: LogAgreementChecker,
     /// The checker of S3.
@@ -200,6 +206,7 @@ impl Checkers {
         self.views.process_started(slot);
         self.event_order.process_started(slot);
         self.config_versions.process_started(slot);
+        self.down_hosts.process_started(slot);
         self.dns_answers.process_started(slot);
     }
 

@@ -165,6 +165,7 @@ impl World {
         checkers.views.view_changed(at, &checkers.history, &view, changed)?;
         if self.nodes[slot.index()].kind == NodeKind::Subscriber {
             let keys = self.nodes[slot.index()].keys.clone();
+            checkers.down_hosts.view_changed(at, &view, changed)?;
             checkers.config_versions.view_changed(at, &view, changed, keys.as_ref())?;
         }
         self.convergence.view_changed(slot, position.index, self.now);

@@ -232,6 +232,7 @@ bugs! {
     // Two subscribers that each accept the other's version may never agree.
     an_accepted_older_config_is_found: AcceptedOlderConfig => S4, after L1;
     a_host_removed_because_it_is_unreachable_is_found: UnreachableHostRemoved => S5;
+    a_down_host_without_its_last_config_is_found: LastConfigsDropped => S16;
     an_accepted_frame_from_a_stale_epoch_is_found: AcceptedStaleEpoch => S6;
     a_stale_linearizable_read_is_found: StaleRead => S7;
     an_acknowledgment_before_the_write_is_durable_is_found: EarlyAcknowledgment => S8;

@@ -1,0 +1,53 @@
+//! S16: a subscriber keeps the last config of a host that is down, apart from those that route traffic, until the host returns or is gone.
+
+use std::sync::Arc;
+
+use hivemind_core::ids::NodeId;
+use hivemind_core::view::{View, ViewChanges};
+
+use super::{CheckContext, Invariant, PerSlot, Violation};
+use crate::network::Slot;
+
+/// The checker of S16. It keeps the last view of each subscriber.
+#[derive(Debug, Default)]
+pub struct DownHostChecker {
+    last: PerSlot<Option<Arc<View>>>,
+}
+
+impl DownHostChecker {
+    /// Forgets the last view of a node, because a crash may lose the end of its cache.
+    pub fn process_started(&mut self, slot: Slot) {
+        *self.last.of(slot) = None;
+    }
+
+    /// Checks the changed view of a subscriber.
+    ///
+    /// # Errors
+    /// A violation of S16.
+    pub fn view_changed(&mut self, at: CheckContext<'_>, view: &Arc<View>, changed: &ViewChanges) -> Result<(), Violation> {
+        let Some(before) = self.last.of(at.slot).replace(Arc::clone(view)) else { return Ok(()) };
+        let mut nodes: Vec<NodeId> = changed.nodes().collect();
+        if changed.everything {
+            nodes.extend(view.cluster_state.absent_by_id().keys().chain(view.last_configs().keys()));
+        }
+        for node in nodes {
+            if let Some(fault) = fault(&before, view, node) {
+                return Err(at.violation(Invariant::S16, format!("{node} {fault}")));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn fault(before: &View, view: &View, node: NodeId) -> Option<&'static str> {
+    let is_down = view.cluster_state.absent_by_id().contains_key(&node) || view.cluster_state.has_failed(node);
+    let is_kept = view.last_configs().contains_key(&node);
+    if !is_down {
+        return is_kept.then_some("is not down, but has a last config");
+    }
+    if view.configs.contains_key(&node) {
+        return Some("is down, but clients get its config");
+    }
+    let was_known = before.configs.contains_key(&node) || before.last_configs().contains_key(&node);
+    (was_known && !is_kept).then_some("is down, and its last config is lost")
+}
