@@ -132,7 +132,9 @@ impl RegisteredServices {
         if self.cluster_state.as_ref().is_none_or(|known| !known.members().ptr_eq(members) || !known.absent_by_id().ptr_eq(absent)) {
             self.cluster_state = Some(view.cluster_state.clone());
             let addresses = |member: &Arc<MemberInfo>| member.addresses.clone().into_iter().map(|address| address.ip().to_canonical());
-            let by_address = members.iter().flat_map(|(&node, member)| addresses(member).map(move |address| (address, node)));
+            // Members come last, so they win the address of a host that is down.
+            let hosts = absent.values().map(|host| &host.member).chain(members.values());
+            let by_address = hosts.flat_map(|host| addresses(host).map(|address| (address, host.node)));
             self.by_address = by_address.collect();
             let has_moved = |placed: &PlacedEntry| !self.hosts_of(&placed.entry, view).eq(placed.hosts.iter().copied());
             let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
@@ -239,15 +241,18 @@ fn outside_id(address: &[u8]) -> NodeId {
 mod tests {
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
+    use hivemind_core::wire::event::{Event, LeaveReason};
+    use hivemind_core::wire::feature;
     use hivemind_sections::catalog::CatalogHost;
     use hivemind_sections::{Registration, ServiceInstances};
-    use hivemind_types::testing::fixture::{add, named_member, view_of};
+    use hivemind_types::testing::fixture::{add, apply, id, named_member, view_of};
 
     use super::*;
 
     fn member(counter: u64) -> MemberInfo {
         MemberInfo {
             addresses: vec![format!("192.0.2.{counter}:6550").parse().unwrap()],
+            features: feature::known(),
             ..named_member(counter, &format!("web{counter}"))
         }
     }
@@ -345,6 +350,22 @@ mod tests {
         assert_eq!(host.services.entries[0].registration, Some(Registration { entry: "srv/dm/host2".to_owned(), author: "ci".to_owned() }));
         cluster.view.cluster_state = without_web2;
         assert_eq!((cluster.update(&before), cluster.view.registered.len()), (1, 0));
+    }
+
+    #[test]
+    fn an_endpoint_stays_with_a_host_that_is_down_until_a_member_has_its_address() {
+        let mut cluster = Cluster::new();
+        add(&mut cluster.view.cluster_state, member(2));
+        cluster.write("srv/dm/x", r#"{"name":"x","endpoints":{"http":"192.0.2.2:80","admin":"web2:81"}}"#);
+        let before = cluster.copy.clone();
+        let reason = LeaveReason::Failed { reporters: Vec::new() };
+        apply(&mut cluster.view.cluster_state, &Event::Left { node: id(2), reason, listed: Vec::new() });
+        cluster.update(&before);
+        assert_eq!(cluster.instances(), Vec::<String>::new());
+        assert_eq!(CatalogHost::last_known(&cluster.view, id(2)).unwrap().instances().count(), 2);
+        add(&mut cluster.view.cluster_state, MemberInfo { addresses: member(2).addresses, ..member(3) });
+        cluster.update(&before);
+        assert_eq!(cluster.instances(), ["dm web3 192.0.2.2:80 http"]);
     }
 
     #[test]
