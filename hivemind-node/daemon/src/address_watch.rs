@@ -2,20 +2,17 @@
 
 use std::future::pending;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::time::Duration;
 
 use hivemind_net::{is_local_address, source_address};
 use hivemind_runtime::NodeHandle;
 use tokio::time::sleep;
 
-use crate::settings_file::EffectiveSettings;
-
 /// The time between two looks at the machine. A change counts at the second look.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Returns when the node must not continue with the addresses `in_use`. `find` is its [`EffectiveSettings::address_finder`].
-pub(super) async fn changed(find: Option<impl Fn() -> Vec<SocketAddr>>, in_use: &[SocketAddr], config: &Path, node: &NodeHandle) {
+/// Returns when the node must not continue with the addresses `in_use`. `find` is its `EffectiveSettings::address_finder`.
+pub(super) async fn changed(find: Option<impl Fn() -> Vec<SocketAddr>>, in_use: &[SocketAddr], node: &NodeHandle) {
     let Some(find) = find else { return pending().await };
     let mut before = in_use.to_vec();
     loop {
@@ -24,8 +21,7 @@ pub(super) async fn changed(find: Option<impl Fn() -> Vec<SocketAddr>>, in_use: 
         // A DHCP client may remove an address, and add it again at once.
         let is_settled = current == before;
         let is_outdated = if current.is_empty() { misleads_others(in_use, node) } else { current != in_use };
-        // Invalid settings would end the daemon. Until they are corrected, the node shows a lost address as a problem.
-        if is_settled && is_outdated && EffectiveSettings::load(config).is_ok() {
+        if is_settled && is_outdated {
             tracing::warn!(old = ?in_use, new = ?current, "the addresses of this machine have changed; the node starts again");
             return;
         }

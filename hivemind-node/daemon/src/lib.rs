@@ -116,20 +116,29 @@ enum NodeEnd {
     /// The daemon ends too.
     Stopped,
     /// The daemon prepares and starts the node again.
-    StartsAgain,
+    StartsAgain(Box<RunningSettings>),
 }
 
 async fn run_until_stopped(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     hivemind_server::raise_file_limit();
     let notifier = ServiceNotifier::from_environment();
     let mut signals = Signals::new().map_err(|source| DaemonError::System { resource: "signal handlers", source })?;
-    while let NodeEnd::StartsAgain = run_node(config, log, &notifier, &mut signals).await? {}
+    let mut former: Option<Box<RunningSettings>> = None;
+    while let NodeEnd::StartsAgain(running) = run_node(config, former.as_deref(), log, &notifier, &mut signals).await? {
+        former = Some(running);
+    }
     Ok(())
 }
 
-async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, signals: &mut Signals) -> Result<NodeEnd, DaemonError> {
+async fn run_node(
+    config: &Path,
+    former: Option<&RunningSettings>,
+    log: &LogHandle,
+    notifier: &ServiceNotifier,
+    signals: &mut Signals,
+) -> Result<NodeEnd, DaemonError> {
     let prepared = tokio::select! {
-        prepared = preparation::prepare(config, notifier) => prepared?,
+        prepared = preparation::prepare(config, former, notifier) => prepared?,
         () = wait_for_stop(signals, notifier) => return Ok(NodeEnd::Stopped),
     };
     log.set_level(prepared.settings.log.level);
@@ -154,7 +163,7 @@ async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, si
     let (requests, mut requested) = mpsc::channel(1);
     let http = listener.with_daemon(requests).serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
-    let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, config, node.handle());
+    let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, node.handle());
     let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
     let mut has_moved = false;
     let end = tokio::select! {
@@ -186,7 +195,7 @@ async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, si
         tracing::warn!("a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk");
     }
     match end {
-        _ if has_moved => Ok(NodeEnd::StartsAgain),
+        _ if has_moved => Ok(NodeEnd::StartsAgain(Box::new(daemon.running))),
         Ok(_) | Err(StopReason::Requested) => {
             tracing::info!("stopped");
             Ok(NodeEnd::Stopped)
@@ -194,7 +203,7 @@ async fn run_node(config: &Path, log: &LogHandle, notifier: &ServiceNotifier, si
         // With its old certificate, the host would be refused again at once.
         Err(_) if is_forgotten && !has_certificate(&settings.data_dir) => {
             tracing::info!("the cluster has forgotten this ephemeral host, which needs its join token again");
-            Ok(NodeEnd::StartsAgain)
+            Ok(NodeEnd::StartsAgain(Box::new(daemon.running)))
         }
         Err(reason) => Err(reason.into()),
     }

@@ -16,6 +16,7 @@ use crate::joining::{Contacts, lacks_voter_role};
 use crate::roles::{HOST_ROLE, VOTER_ROLE};
 use crate::sd_notify::ServiceNotifier;
 use crate::settings_file::{Assignment, EffectiveSettings, NodeSettings, SERVICE_SOCKET, SettingsSources, settings_template};
+use crate::settings_reload::RunningSettings;
 
 /// The time between two looks at the machine and its files.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -40,11 +41,19 @@ struct Refused {
     retry_at: Instant,
 }
 
-/// Returns when the node can start with the settings. Cancel safe.
-pub(super) async fn prepare(config: &Path, notifier: &ServiceNotifier) -> Result<EffectiveSettings, DaemonError> {
+/// Returns when the node can start with the settings. `former` are those of its last run in this process. Cancel safe.
+pub(super) async fn prepare(
+    config: &Path,
+    former: Option<&RunningSettings>,
+    notifier: &ServiceNotifier,
+) -> Result<EffectiveSettings, DaemonError> {
     let (mut shown, mut refused) = (String::new(), None);
     loop {
-        match attempt(config, &mut refused).await? {
+        let sources = match former {
+            Some(former) => former.sources_for_next_start(),
+            None => SettingsSources::read(config)?,
+        };
+        match attempt(config, sources, &mut refused).await? {
             Attempt::Ready(settings) => return Ok(*settings),
             Attempt::Waiting(reason) if reason == shown => {}
             Attempt::Waiting(reason) => {
@@ -57,8 +66,7 @@ pub(super) async fn prepare(config: &Path, notifier: &ServiceNotifier) -> Result
     }
 }
 
-async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt, DaemonError> {
-    let mut sources = SettingsSources::read(config)?;
+async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Option<Refused>) -> Result<Attempt, DaemonError> {
     let loaded = EffectiveSettings::of(&sources)?;
     let (data_dir, token_file) = (&loaded.settings.data_dir, &loaded.token_file);
     let has_token = sources.origin_of("token_file").is_some() || token_file.exists();

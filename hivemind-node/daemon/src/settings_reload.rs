@@ -11,7 +11,7 @@ use hivemind_server::CertificateFiles;
 use thiserror::Error;
 
 use super::LogHandle;
-use crate::settings_file::{EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError};
+use crate::settings_file::{EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources};
 
 /// Why a reload failed. The old settings stay in effect.
 #[derive(Debug, Error)]
@@ -37,6 +37,8 @@ enum ReloadError {
 /// The settings that a daemon uses.
 pub(super) struct RunningSettings {
     config: PathBuf,
+    /// The texts at the start, or at the last successful reload.
+    sources: SettingsSources,
     pub(super) settings: NodeSettings,
     certificate: Option<CertificateFiles>,
     metrics_listen: Vec<MetricsAddress>,
@@ -57,6 +59,7 @@ impl RunningSettings {
     pub(super) fn new(config: &Path, started_with: EffectiveSettings) -> Self {
         RunningSettings {
             config: config.to_owned(),
+            sources: started_with.sources,
             settings: started_with.settings,
             certificate: started_with.certificate,
             metrics_listen: started_with.metrics_listen,
@@ -71,6 +74,14 @@ impl RunningSettings {
             return Err(ReloadError::Renamed { origin, name: self.settings.name.clone(), new_name: new.settings.name });
         }
         Ok(new)
+    }
+
+    /// The texts with which the node starts again by itself. An edit that a reload would refuse must not end the daemon.
+    pub(super) fn sources_for_next_start(&self) -> SettingsSources {
+        match EffectiveSettings::load(&self.config) {
+            Ok(new) if new.settings.name == self.settings.name && new.settings.data_dir == self.settings.data_dir => new.sources,
+            Ok(_) | Err(_) => self.sources.clone(),
+        }
     }
 
     /// The settings that the daemon would use after a restart.
@@ -119,6 +130,7 @@ impl RunningSettings {
         log.set_level(new.settings.log.level);
         node.set_commands(new.settings.commands.to_commands());
         (self.settings.log.level, self.settings.restart_grace) = (new.settings.log.level, new.settings.restart_grace);
+        self.sources = new.sources;
         self.values.extend(by_path(new.values).into_iter().filter(|(setting, _)| is_reloadable(setting)));
         if after_restart.is_empty() {
             tracing::info!("reloaded the settings");

@@ -76,6 +76,9 @@ fn a_host_follows_the_address_of_its_machine() {
     wait_for_address(&voter, &by_network, "10.0.0.3");
     wait_for_address(&voter, &by_interface, "fd01::4");
 
+    // Unfinished edits neither keep an old address nor end a daemon.
+    behind_nat.write_settings(&(behind_nat.read_settings() + "\ntypo = 1\n"));
+    routed.edit_settings("\"h2\"", "\"renamed\"");
     routed.namespaces.sh("ip addr del 10.0.0.2/24 dev eth0");
     by_interface.namespaces.sh("ip addr add 10.0.1.4/24 dev eth1");
     replace_address(&behind_nat, "10.0.0.5", "10.0.0.15");

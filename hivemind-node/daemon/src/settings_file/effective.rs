@@ -35,6 +35,7 @@ pub struct EffectiveSettings {
     pub values: Vec<DaemonSetting>,
     /// Why the name or an address was not found. That can change, for example when the network is up.
     pub missing: Option<SettingsFileError>,
+    pub(crate) sources: SettingsSources,
     found: Found,
     search: Option<AddressSearch>,
 }
@@ -75,7 +76,17 @@ impl EffectiveSettings {
         let metrics_listen = document.get("http.metrics_listen", MetricsAddress::read_list).unwrap_or_default();
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
-        Ok(EffectiveSettings { settings, token_file, certificate, metrics_listen, values, missing, found, search })
+        Ok(EffectiveSettings {
+            settings,
+            token_file,
+            certificate,
+            metrics_listen,
+            values,
+            missing,
+            sources: sources.clone(),
+            found,
+            search,
+        })
     }
 
     /// Fails if the name or an address is missing.
