@@ -16,7 +16,7 @@ fn run(mut command: Command) -> CommandOutput {
 fn https_needs_the_ca_certificate_the_expected_node_and_a_credential() {
     let port = free_port();
     let voter = Host::new();
-    voter.set_up(&["init", "--http-listen", &format!("0.0.0.0:{port}"), "--set", "http.anonymous=none"]).success();
+    voter.init_with_http(&format!("0.0.0.0:{port}")).success();
     let _daemon = voter.start_daemon();
     // This machine has neither settings nor a socket.
     let other_machine = Host::new();

@@ -14,6 +14,7 @@ use hivemind_daemon::roles::{DNS_PORT, DNS_ROLE, FIRST_NODE_ROLE};
 use hivemind_daemon::settings_file::{
     AddressChoice, Assignment, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, EffectiveSettings, NodeSettings, SettingsSources, parse_address,
 };
+use hivemind_net::accepts_remote_clients;
 
 use crate::error::CliError;
 use crate::value_parsers::parse_peer_address;
@@ -31,7 +32,7 @@ pub struct NewNodeArgs {
     /// --listen, or the one on the way to the cluster
     #[arg(long = "address", value_name = "ADDR")]
     pub addresses: Vec<AddressChoice>,
-    /// TCP address of the HTTP API. If it is not a loopback address, other machines need HTTPS and a credential. Default: 127.0.0.1:6553
+    /// TCP address of the HTTP API. If it is not a loopback address, other machines need HTTPS, and all clients a credential. Default: 127.0.0.1:6553
     #[arg(long, value_name = "ADDR", value_parser = parse_http_address)]
     pub http_listen: Option<SocketAddr>,
     /// Roles, separated by commas. They add to those in the settings files. Default: observer for init and join --voter, host for join, those in the backup for restore
@@ -119,6 +120,10 @@ impl Draft {
                 true => repeated.push(option),
                 false => self.add(option),
             }
+        }
+        // Scripts rely on this flag to close loopback too.
+        if args.http_listen.is_some_and(accepts_remote_clients) {
+            self.add(Assignment::new("http.anonymous", "none"));
         }
         Ok(repeated)
     }

@@ -25,6 +25,10 @@ impl MetricsAddress {
     }
 
     fn parse(text: &str) -> Option<Self> {
+        // It would count as the name of an interface.
+        if text == "localhost" || text.starts_with("localhost:") {
+            return Self::parse(&text.replacen("localhost", "127.0.0.1", 1));
+        }
         if let Ok(address) = parse_address(text, DEFAULT_METRICS_PORT) {
             return Some(MetricsAddress { choice: AddressChoice::Fixed(address), port: address.port() });
         }
