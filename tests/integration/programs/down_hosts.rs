@@ -110,7 +110,7 @@ fn database(voter: &Host, options: &[&str]) -> (Host, Process) {
 fn a_host_is_shown_as_down_after_restarts_and_on_new_nodes_until_it_returns_or_is_deleted() {
     let voter = Reader::new(None);
     let voter_daemon = voter.host.start_daemon();
-    assert_eq!(run(&voter.host, "problems --check").status, 0);
+    voter.host.poll(&["problems", "--check"], |_: &Value| true);
     let (db, db_daemon) = database(&voter.host, &[]);
     voter.expect_up();
     db_daemon.kill();
@@ -153,4 +153,13 @@ fn a_voter_of_a_region_stays_a_member_and_is_shown_like_any_host_that_is_down() 
     run(&voter.host, "member show db1").success();
     let _db_daemon = db.start_daemon();
     voter.expect_up();
+}
+
+#[test]
+fn the_check_does_not_pass_if_no_member_knows_the_services() {
+    let voter = Host::new();
+    voter.init_with(&["--roles", "host"]).success();
+    let _daemon = voter.start_daemon();
+    let check = run(&voter, "problems --check");
+    assert!(check.status == 3 && check.stderr.contains("observer"), "{check:?}");
 }

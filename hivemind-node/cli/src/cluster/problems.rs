@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::{MemberHistory, MemberProblem, Problems, Status};
+use hivemind_api::model::{MemberHistory, MemberProblem, Problems, Services, Status};
 use hivemind_api::text_table::table;
 
 use crate::connection::client::ApiClient;
@@ -17,7 +17,20 @@ pub(crate) async fn problems(client: &ApiClient, check: bool, printer: &Printer)
     } else if problems.problems.is_empty() {
         printer.note("no problems");
     }
-    if check { verdict(&problems) } else { Ok(()) }
+    if check {
+        verdict(&problems)?;
+        require_known_services(client).await?;
+    }
+    Ok(())
+}
+
+/// A lost service is a problem only on a member that knows the services.
+async fn require_known_services(client: &ApiClient) -> Result<(), CliError> {
+    if client.get::<Services>("/api/v1/services?limit=1").await?.complete {
+        return Ok(());
+    }
+    let message = "cannot tell whether a service is lost, because no running member knows all services; give the voters the role observer";
+    Err(CliError::NoAnswer(message.to_owned()))
 }
 
 /// An empty list is good news only if it is complete.

@@ -108,8 +108,11 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
             vec![published.host.clone(), published.source.to_owned(), published.data.clone(), answer]
         };
         let former = |former: &FormerHost| {
-            let answer =
-                format!("left out: it left the cluster at {}; see `hivemind history {}`", format_time(Some(former.left_ms)), former.host);
+            let answer = format!(
+                "left out: it failed or left the cluster at {}; see `hivemind history {}`",
+                format_time(Some(former.left_ms)),
+                former.host
+            );
             vec![former.host.clone(), "service".to_owned(), "-".to_owned(), answer]
         };
         let rows: Vec<_> = explanation.published.iter().map(row).chain(explanation.former.iter().map(former)).collect();

@@ -28,6 +28,13 @@ pub(super) fn check(settings: &NodeSettings, checks: &mut Vec<CheckResult>) -> O
             checks.extend(check_https_addresses(settings, &identity));
             Some(identity)
         }
+        Ok(None) if enroll::is_ephemeral(&settings.data_dir) => {
+            checks.push(fail(
+                "certificate",
+                "this ephemeral host is not admitted now; its daemon joins with the token file when its name is free",
+            ));
+            None
+        }
         Ok(None) => {
             checks.push(fail("certificate", "the certificate is missing; run `hivemind join TOKEN`"));
             None
