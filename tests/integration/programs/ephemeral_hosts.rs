@@ -93,22 +93,27 @@ fn a_paused_ephemeral_host_is_forgotten_and_returns_by_itself() {
 }
 
 #[test]
-fn a_new_machine_takes_the_name_of_a_dead_ephemeral_host_but_not_its_runs() {
+fn a_new_machine_takes_the_name_of_a_dead_ephemeral_host_but_not_its_runs_or_entries() {
     let (voter, _daemon) = voter();
     let key_file = voter.path("key").display().to_string();
     let key = voter.hivemind(&["signing-key", "--signing-key-file", &key_file]).success();
     let run =
         |options: &[&str]| voter.hivemind(&[&["run", "--signing-key-file", &key_file, "--on", "web1"], options, &["--", "true"]].concat());
-    let token = voter.create_token(&["--ephemeral"]);
+    let token = voter.create_token(&["--ephemeral", "--grant", "write global/registry"]);
     let [old, new] = [(); 2].map(|()| machine(&token, &format!("[commands]\nallow = ['shellcommand={}']", key.trim())));
     let old_daemon = old.spawn_daemon(&[]);
     member_id(&old);
+    for (name, endpoint) in [("local", "http=localhost:81"), ("named", "http=web1:82"), ("outside", "http=192.0.2.9:83")] {
+        old.hivemind(&["srv", "set", "shop", name, endpoint]).success();
+    }
     let mut new_daemon = new.spawn_daemon(&[]);
     new_daemon.wait_for_log("another host has the name");
     old_daemon.kill();
     let waiting = run(&["--detach"]).success();
 
     member_id(&new);
+    voter.poll(&["services"], |list: &Value| list["total"] == 1 && list["services"][0]["port"] == 83);
+    voter.poll(&["srv", "list", "shop"], |list: &Value| !list.to_string().contains(":81") && !list.to_string().contains(":82"));
     voter.poll(&["runs", "show", waiting.trim()], |run: &Value| run["targets"][0]["state"] == "cancelled");
     run(&[]).success();
     fs::remove_file(old.path("join-token")).unwrap();

@@ -16,6 +16,8 @@ use super::path::EntryPath;
 const MEMBER: &str = "@member";
 /// The field of a bound host with the boot of its machine, as a hexadecimal number. Answers do not contain it.
 const BOOT: &str = "@boot";
+/// The field with the public key of an ephemeral member that has registered itself. Answers do not contain it.
+const EPHEMERAL_KEY: &str = "@ephemeral_key";
 /// The field of a host that is deleted when its member leaves the cluster.
 pub const BOUND: &str = "bound_to_member";
 /// The field of a host whose endpoints need not be in DNS.
@@ -236,6 +238,16 @@ impl Entry {
         u64::from_str_radix(&self.fields.get_str(BOOT)?, 16).ok()
     }
 
+    /// Lets the host end with the ephemeral member that has this key. Another machine may get the name and the address of that member.
+    pub fn set_ephemeral_key(&mut self, key: &str) {
+        self.fields.insert(EPHEMERAL_KEY, key);
+    }
+
+    /// The key of the ephemeral member with which the host ends.
+    pub fn ephemeral_key(&self) -> Option<String> {
+        self.fields.get_str(EPHEMERAL_KEY)
+    }
+
     /// Whether it is intended if endpoints of the host cannot be in DNS.
     pub fn ignores_dns_problems(&self) -> bool {
         self.fields.get(IGNORE_DNS_PROBLEMS) == Some(Value::Bool(true))
@@ -265,6 +277,7 @@ impl Entry {
     /// The object as clients get it. `updated_at` is the time of the record. `is_master` tells whether a host leads its service.
     pub fn into_answer(mut self, updated_at: Option<String>, is_master: bool) -> JsonObject {
         self.fields.remove(MEMBER);
+        self.fields.remove(EPHEMERAL_KEY);
         if self.is_bound() {
             self.fields.remove(BOOT);
         }

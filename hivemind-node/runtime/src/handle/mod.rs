@@ -65,6 +65,8 @@ pub struct NodeHandle {
     pub(crate) reports: FeedSubscriber<Arc<Report>>,
     pub(crate) transport: Transport,
     pub(crate) clock: Clock,
+    /// It is set before the start of the node returns.
+    pub(crate) is_ephemeral: Arc<std::sync::atomic::AtomicBool>,
     pub(crate) measurements: Arc<Measurements>,
     pub(crate) problems: ProblemBoard,
     /// The seeds, for messages.

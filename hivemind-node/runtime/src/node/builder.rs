@@ -3,6 +3,7 @@
 use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use hivemind_core::error::NameError;
 use hivemind_core::groups::InstalledGroup;
@@ -403,7 +404,7 @@ impl NodeBuilder {
         if known_to_voters.is_empty() {
             driver.check_at_first_frame(former_addresses);
         }
-        let mut node = spawn_node(
+        let node = spawn_node(
             driver,
             incoming,
             transport,
@@ -412,7 +413,7 @@ impl NodeBuilder {
             seeds.clone().into(),
             self.protocol_runtime.as_ref(),
         );
-        node.is_ephemeral = is_ephemeral;
+        node.handle.is_ephemeral.store(is_ephemeral, Ordering::Relaxed);
         if let Some(folder) = folder.clone().filter(|_| is_ephemeral) {
             // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
             node.tasks.spawn(super::membership::remove_certificate_when_gone(node.handle.clone(), folder));

@@ -187,8 +187,8 @@ impl Node {
         let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
         tokio::select! {
             // The tasks of an ephemeral node prepare its next start.
-            reason = self.stopped() => return Err(if self.is_ephemeral { self.stop().await } else { reason }.into()),
-            _ = terminate.recv() => if self.is_ephemeral {
+            reason = self.stopped() => return Err(if self.is_ephemeral() { self.stop().await } else { reason }.into()),
+            _ = terminate.recv() => if self.is_ephemeral() {
                 self.leave_for_shutdown().await;
                 self.stop().await;
                 return Ok(());

@@ -18,6 +18,7 @@ mod transfer_monitor;
 use std::net::SocketAddr;
 use std::ops::Deref;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{NodeName, PublicKey};
 use tokio::sync::oneshot;
@@ -42,7 +43,6 @@ pub struct Node {
     transport: Transport,
     tasks: TaskTracker,
     shutdown: oneshot::Sender<ShutdownMode>,
-    is_ephemeral: bool,
 }
 
 impl Node {
@@ -71,7 +71,7 @@ impl Node {
 
     /// Whether the node was admitted by an [ephemeral token](NodeHandle::create_ephemeral_token).
     pub fn is_ephemeral(&self) -> bool {
-        self.is_ephemeral
+        self.handle.is_ephemeral.load(Ordering::Relaxed)
     }
 
     /// The node's public key, which never changes.

@@ -201,6 +201,7 @@ pub(super) fn spawn_node(
         reports: outputs.reports.subscriber(),
         transport: transport.clone(),
         clock: driver.clock(),
+        is_ephemeral: Arc::default(),
         measurements: driver.measurements(),
         problems,
         seeds,
@@ -218,7 +219,7 @@ pub(super) fn spawn_node(
     spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder, role_labels: labels }, &tasks);
     let _entered = protocol_runtime.map(Handle::enter);
     driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);
-    Node { handle, transport, tasks, shutdown: shutdown_in, is_ephemeral: false }
+    Node { handle, transport, tasks, shutdown: shutdown_in }
 }
 
 type DesiredSender = watch::Sender<Option<hivemind_core::role::AnyDesiredState>>;

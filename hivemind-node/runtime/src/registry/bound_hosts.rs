@@ -1,6 +1,7 @@
 //! Deletes the hosts of the registry that are bound to a member, after this member has left, has rebooted, or has been down for too long.
-//! The leader of the cluster does this.
+//! The entries of an ephemeral host follow when it is gone. The leader of the cluster does this.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::registry::{Entry, EntryPath, TABLE};
@@ -12,6 +13,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
+use super::ephemeral_owner::EphemeralOwner;
+use super::instances::runs_on;
 use crate::handle::NodeHandle;
 
 /// The interval at which the leader looks whether the members have changed. Changes within this time share one search of the registry.
@@ -27,9 +30,10 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
     let mut searched: Option<(ClusterState, Instant)> = None;
     while let Some(view) = node.wait_for_view(|view| view.cluster_state.is_voter(view.node)).await {
         let state = &view.cluster_state;
+        let has_changed = |known: &ClusterState| state.may_have_ended_ties(known) || !state.absent_by_id().ptr_eq(known.absent_by_id());
         if node.status().machine.leader != Some(view.node) {
             searched = None;
-        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || state.may_have_ended_ties(known)) {
+        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || has_changed(known)) {
             searched = search(&node).await.ok().map(|()| (state.clone(), Instant::now()));
         }
         tokio::select! {
@@ -50,7 +54,7 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
             page => page?,
         };
         for record in page.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()) {
-            let Some(entry) = Entry::of(record).filter(Entry::is_bound) else { continue };
+            let Some(entry) = Entry::of(record) else { continue };
             if is_orphan(node, &entry).await? {
                 let deletion = NewRecord { expected: Some(record.revision), ..NewRecord::deletion(record.subject.clone()) };
                 match region.write(&table, vec![deletion]).await {
@@ -65,10 +69,17 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     Ok(())
 }
 
-/// Whether a bound entry has outlived its host. The view of this node can be old, so a quorum must confirm that.
+/// Whether an entry has outlived its host. The view of this node can be old, so a quorum must confirm that.
 async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError> {
     let Some(name) = entry.member() else { return Ok(false) };
+    let owner = EphemeralOwner::of(entry);
     let has_ended = |view: &View| {
+        if view.cluster_state.is_full() && owner.as_ref().is_some_and(|owner| owner.find(view).is_none()) {
+            return true;
+        }
+        if !entry.is_bound() {
+            return false;
+        }
         // An entry without a boot is older than the feature, and so older than any report of a reboot.
         let reboot = view.cluster_state.last_reboot(&name);
         is_gone(view, &name) || reboot.is_some_and(|reboot| entry.boot().is_none_or(|boot| boot == reboot.former))
@@ -84,4 +95,12 @@ async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError
 /// cannot tell.
 pub fn is_gone(view: &View, name: &NodeName) -> bool {
     view.cluster_state.is_full() && !view.cluster_state.holds_ties_of(name)
+}
+
+/// If this node is ephemeral and the entry has an endpoint on it, lets the entry end when the node is gone.
+pub fn tie_to_ephemeral_host(entry: &mut Entry, node: &NodeHandle) {
+    let Some(view) = node.view().filter(|_| node.is_ephemeral.load(Ordering::Relaxed)) else { return };
+    if let Some(own) = view.member(view.node).filter(|own| runs_on(entry, own)) {
+        entry.set_ephemeral_key(&own.key.to_string());
+    }
 }

@@ -85,6 +85,13 @@ impl PlacedEntry {
         self.entry.instances.iter().zip(&self.hosts).filter(move |(_, own)| **own == Some(host)).map(|(instance, _)| instance)
     }
 
+    /// Whether it is bound, and all its instances are on a host that was removed as failed. No client gets these.
+    fn is_bound_to_down_host(&self, view: &View) -> bool {
+        let state = &view.cluster_state;
+        let is_down = |host: &Option<NodeId>| host.is_some_and(|host| !state.is_member(host) && state.absent_by_id().contains_key(&host));
+        self.entry.is_bound && self.entry.fault.is_none() && !self.hosts.is_empty() && self.hosts.iter().all(is_down)
+    }
+
     /// Why the roles do not get all endpoints. It is not a fault if they disappear with the member that has registered them.
     fn fault(&self) -> Option<String> {
         let unknown_name = || {
@@ -146,6 +153,10 @@ impl RegisteredServices {
 
     /// Reads an entry again. Adds its former and its current hosts to `affected`.
     fn read_entry(&mut self, copy: &TableCopy, key: &Subject, view: &View, affected: &mut BTreeSet<NodeId>) {
+        // Without its last entry, a lost service would look as if it had never existed.
+        if copy.get(key).is_none() && self.entries.get(key).is_some_and(|former| former.is_bound_to_down_host(view)) {
+            return;
+        }
         affected.extend(self.entries.remove(key).into_iter().flat_map(|former| former.hosts).flatten());
         let former_fault = self.faults.remove(key);
         if let Some(entry) = copy.get(key).and_then(|record| EntryInstances::of(record)) {
@@ -162,7 +173,11 @@ impl RegisteredServices {
 
     /// The host that each instance belongs to. `None`: it is neither a member nor down.
     fn hosts_of(&self, entry: &EntryInstances, view: &View) -> impl Iterator<Item = Option<NodeId>> {
-        entry.instances.iter().map(|(target, _)| match target {
+        let owner = entry.owner.as_ref().and_then(|owner| owner.find(view));
+        entry.instances.iter().map(move |(target, _)| match target {
+            // The leader is about to delete the entry.
+            _ if entry.owner.is_some() && owner.is_none() => None,
+            _ if owner.is_some_and(|owner| target.leads_to(owner)) => owner.map(|owner| owner.node),
             Target::Origin(name) | Target::Member(name) => view.cluster_state.host_by_name(name).map(|member| member.node),
             Target::HostName(name) => Some(outside_id(name.as_bytes())),
             Target::Address(address) => Some(self.by_address.get(address).copied().unwrap_or_else(|| outside_host(*address))),
@@ -366,6 +381,21 @@ mod tests {
         add(&mut cluster.view.cluster_state, MemberInfo { addresses: member(2).addresses, ..member(3) });
         cluster.update(&before);
         assert_eq!(cluster.instances(), ["dm web3 192.0.2.2:80 http"]);
+    }
+
+    #[test]
+    fn a_bound_entry_is_shown_while_its_host_is_down_and_does_not_return_with_it() {
+        let mut cluster = Cluster::new();
+        add(&mut cluster.view.cluster_state, member(2));
+        cluster.write("srv/dm/x", r#"{"name":"x","endpoints":{"http":"localhost:80"},"bound_to_member":true,"@member":"web2"}"#);
+        let reason = LeaveReason::Failed { reporters: Vec::new() };
+        apply(&mut cluster.view.cluster_state, &Event::Left { node: id(2), reason, listed: Vec::new() });
+        cluster.write("srv/dm/x", "");
+        assert_eq!(cluster.instances(), Vec::<String>::new());
+        assert_eq!(CatalogHost::last_known(&cluster.view, id(2)).unwrap().instances().count(), 1);
+        add(&mut cluster.view.cluster_state, MemberInfo { node: id(3), ..member(2) });
+        cluster.update(&cluster.copy.clone());
+        assert!(cluster.view.registered.is_empty());
     }
 
     #[test]

@@ -6,9 +6,12 @@ use std::net::IpAddr;
 use hivemind_api::registry::{Endpoint, Entry, EntryPath};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Record, Revision};
+use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::catalog::{Registration, ServiceEntry, names};
 use hivemind_sections::dns_names::parse_label;
 use hivemind_sections::limits::{MAX_TAGS_PER_SERVICE, invalid_address_reason};
+
+use super::ephemeral_owner::EphemeralOwner;
 
 /// The endpoint of a service that has several. The others are services of their own.
 const MAIN_ENDPOINT: &str = "http";
@@ -28,6 +31,23 @@ pub(super) enum Target {
     HostName(String),
 }
 
+impl Target {
+    pub(super) fn leads_to(&self, host: &MemberInfo) -> bool {
+        match self {
+            Target::Origin(name) | Target::Member(name) => *name == host.name,
+            Target::Address(address) => host.addresses.iter().any(|own| own.ip().to_canonical() == *address),
+            Target::HostName(_) => false,
+        }
+    }
+}
+
+/// Whether an entry that is registered through `host` has an endpoint on that host.
+pub(super) fn runs_on(entry: &Entry, host: &MemberInfo) -> bool {
+    let leads_there =
+        |endpoint: &String| instance(MAIN_ENDPOINT, endpoint, Some(&host.name)).is_ok_and(|(target, _)| target.leads_to(host));
+    entry.is_local() || entry.endpoints().values().any(leads_there)
+}
+
 /// What DNS servers and proxies get of an entry.
 #[derive(Debug, Default)]
 pub(super) struct EntryInstances {
@@ -37,6 +57,8 @@ pub(super) struct EntryInstances {
     pub(super) fault: Option<String>,
     /// Whether it is intended that something is left out.
     pub(super) ignores_problems: bool,
+    pub(super) is_bound: bool,
+    pub(super) owner: Option<EphemeralOwner>,
 }
 
 impl EntryInstances {
@@ -52,6 +74,8 @@ impl EntryInstances {
         };
         let (member, endpoints) = (entry.member(), entry.endpoints());
         found.ignores_problems = entry.ignores_dns_problems();
+        found.is_bound = entry.is_bound();
+        found.owner = EphemeralOwner::of(&entry);
         if endpoints.is_empty() {
             found.fault = entry.check_fields(&path).err().map(|error| printable(&error.to_string()));
         }

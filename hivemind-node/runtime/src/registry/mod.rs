@@ -2,10 +2,11 @@
 
 mod bound_hosts;
 mod discovery;
+mod ephemeral_owner;
 mod instances;
 mod own_instances;
 
 pub(crate) use bound_hosts::delete_bound_hosts;
-pub use bound_hosts::is_gone;
+pub use bound_hosts::{is_gone, tie_to_ephemeral_host};
 pub(crate) use discovery::ServiceDiscovery;
 pub use own_instances::own_instances;

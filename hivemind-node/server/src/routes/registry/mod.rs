@@ -20,7 +20,7 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::feature::TIMING;
-use hivemind_runtime::registry::is_gone;
+use hivemind_runtime::registry::{is_gone, tie_to_ephemeral_host};
 use schemars::JsonSchema;
 use time::OffsetDateTime;
 
@@ -206,6 +206,9 @@ impl<'a> RegistryAccess<'a> {
         let notes_boot = member.is_some() && node.view().is_some_and(|view| view.cluster_state.has_feature(TIMING));
         if let Some(boot) = node.boot().filter(|_| notes_boot) {
             entry.set_boot(boot);
+        }
+        if member.is_some() {
+            tie_to_ephemeral_host(&mut entry, node);
         }
         let record = NewRecord {
             expected: self.request.expected,
