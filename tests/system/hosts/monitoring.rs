@@ -87,6 +87,20 @@ fn listen_for_metrics(host: &Host) {
     fs::write(host.path("conf.d/metrics.toml"), from_manual("toml")).unwrap();
 }
 
+/// Only h1 knows the services, so the other voters must ask it.
+fn voters_with_one_observer() -> Cluster {
+    let mut cluster = Cluster::with_prepared_hosts(1, Family::V4, listen_for_metrics);
+    for number in 2..=VOTERS {
+        let host = Host::in_network(&cluster.network, number, Family::V4);
+        listen_for_metrics(&host);
+        let token = cluster.hosts[0].create_token(&["--voter", "--roles", "host"]);
+        host.set_up(&["join", &token, "--voter", "--roles", "host"]).success();
+        cluster.daemons.push(Some(host.start_daemon()));
+        cluster.hosts.push(host);
+    }
+    cluster
+}
+
 fn succeed(host: &Host, command: &str) {
     let arguments: Vec<&str> = command.split(' ').collect();
     until(|| format!("{:?}", host.hivemind(&arguments)), || (host.hivemind(&arguments).status == 0).then_some(()));
@@ -94,8 +108,7 @@ fn succeed(host: &Host, command: &str) {
 
 #[test]
 fn the_alerts_for_the_main_faults_fire_and_end_and_the_dashboard_has_data() {
-    // Only h1 is an observer, and only h4 has the region `eu`.
-    let mut cluster = Cluster::with_prepared_hosts(VOTERS, Family::V4, listen_for_metrics);
+    let mut cluster = voters_with_one_observer();
     let [regional, database, ephemeral, monitor] = [4, 5, 6, 7].map(|number| Host::in_network(&cluster.network, number, Family::V4));
     let prometheus = Prometheus::start(monitor);
     let first = &cluster.hosts[0];
