@@ -247,7 +247,7 @@ impl Configs {
         }
     }
 
-    /// Reports what has changed about the hosts that are down. Drops the configs of those that are gone, or have a new id.
+    /// Reports what has changed about the hosts that are down. Drops a config if its host is gone, or has a new id.
     fn follow_absent_hosts(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let before = std::mem::replace(&mut self.absent_hosts, state.absent_by_id().clone());
         for change in before.diff(state.absent_by_id()) {

@@ -57,7 +57,7 @@ impl ReplicatedState {
         Ok(Some(Event::Left { node, reason: reason.clone(), listed: self.cluster_state.replacements_in_lists(node, None) }))
     }
 
-    /// Forgets a host that was removed as failed, and is not enrolled. It may join again, like one that has left.
+    /// Forgets a host that was removed as failed, and is not enrolled. It may join again, as if it had left.
     fn forget_absent_host(&mut self, node: NodeId) -> Option<Event> {
         let host = self.cluster_state.host(node)?;
         if self.cluster_state.is_member(node) || self.admission.enrolled_keys.get(&host.key).is_some() {

@@ -12,6 +12,7 @@ mod certificate_authority;
 mod clock;
 mod compaction;
 mod credentials;
+mod departures;
 mod enrolled_keys;
 mod ephemeral;
 pub(super) mod features;

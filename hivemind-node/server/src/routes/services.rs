@@ -48,7 +48,7 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
     request.respond(&catalog.view, &body)
 }
 
-/// The hosts that are down, and those that this node has seen leave. None of them is a member.
+/// The hosts that are down, or that this node has seen leave. None of them is a member.
 fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> {
     let mut hosts = BTreeMap::new();
     for listed in catalog.with_down.values() {

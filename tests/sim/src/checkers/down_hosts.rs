@@ -1,4 +1,4 @@
-//! S16: a subscriber keeps the last config of a host that is down, apart from those that route traffic, until the host returns or is gone.
+//! S16: a subscriber keeps the last config of a host that is down, until the host returns or is gone. That config routes no traffic.
 
 use std::sync::Arc;
 

@@ -1,0 +1,75 @@
+//! Decides when the enrollment of an ephemeral host ends.
+//!
+//! Such a host is *gone* when it leaves, is forgotten, or loses its name to a new host. That ends its enrollment, so its key and certificate
+//! admit it no longer. The key does not enter the list of revoked keys, which a fleet would fill.
+
+use std::time::Duration;
+
+use super::admission::AdmissionState;
+use crate::cluster_state::ClusterState;
+use crate::ids::PublicKey;
+use crate::time::Timestamp;
+use crate::wire::access::{AdmissionPolicy, Enrollment, EnrollmentInfo};
+use crate::wire::credential_terms::Period;
+use crate::wire::event::Event;
+
+/// A host that has never joined keeps its name for this time after its enrollment, because its daemon may be starting.
+const FIRST_JOIN_TIME: Duration = Duration::from_secs(15);
+
+impl AdmissionState {
+    /// Whether a new host may take the name of `owner`: both have the same ephemeral token, and the sessions of the owner have ended.
+    pub(super) fn may_take_over(&self, owner: &PublicKey, request: &Enrollment, cluster_state: &ClusterState, now: Timestamp) -> bool {
+        self.released_host(owner, cluster_state, now).is_some_and(|enrolled| enrolled.token == Some(request.token))
+    }
+
+    /// The enrollment of an ephemeral host that is neither a member nor about to join, and has no sessions or bound entries any more.
+    pub(in crate::control) fn released_host(
+        &self,
+        key: &PublicKey,
+        cluster_state: &ClusterState,
+        now: Timestamp,
+    ) -> Option<&EnrollmentInfo> {
+        let enrolled = self.enrolled_keys.get(key)?;
+        let is_starting = enrolled.first_joined.is_none() && now < Period::new(enrolled.last_seen, FIRST_JOIN_TIME).end;
+        (self.ephemeral.absences.contains_key(key) && !is_starting && !cluster_state.holds_ties_of(&enrolled.name)).then_some(enrolled)
+    }
+
+    /// Has no effect if the host has returned since the absence with this number began.
+    pub(super) fn forget_absent(&mut self, key: PublicKey, absence: u64, cluster_state: &ClusterState, now: Timestamp) -> Option<Event> {
+        if self.ephemeral.absences.get(&key) != Some(&absence) {
+            return None;
+        }
+        let name = self.released_host(&key, cluster_state, now)?.name.clone();
+        self.forget_key(&key);
+        Some(Event::AbsentHostEvicted { key, name })
+    }
+
+    /// Call this before the enrollment of a gone host ends. Has no effect unless the host is ephemeral.
+    pub(super) fn record_departure(&mut self, key: &PublicKey) {
+        let Some(enrolled) = self.enrolled_keys.get(key).filter(|_| self.ephemeral.has_host(key)) else { return };
+        self.ephemeral.vacate(enrolled.name.clone());
+        if self.policy() == AdmissionPolicy::Open && self.ephemeral.former_keys.get(key).is_none() {
+            self.ephemeral.former_keys.insert(*key, ());
+        }
+        self.return_use(key);
+    }
+
+    /// Takes a key out of the ephemeral hosts, and gives its use back to its token.
+    pub(super) fn return_use(&mut self, key: &PublicKey) {
+        if self.ephemeral.hosts.remove(key).is_none() {
+            return;
+        }
+        self.ephemeral.absences.remove(key);
+        let id = self.enrolled_keys.get(key).and_then(|enrolled| enrolled.token);
+        if let Some(token) = id.and_then(|id| self.tokens.get_mut(&id)) {
+            token.uses = token.uses.saturating_add(1);
+        }
+    }
+
+    /// Whether the ephemeral hosts are enrolled, and each is either a member or absent.
+    pub(super) fn has_valid_ephemeral_hosts(&self, cluster_state: &ClusterState) -> bool {
+        let hosts = &self.ephemeral.hosts;
+        let absent = hosts.keys().filter(|key| cluster_state.member_by_key(key).is_none());
+        absent.eq(self.ephemeral.absences.keys()) && hosts.keys().all(|key| self.enrolled_keys.get(key).is_some())
+    }
+}
