@@ -12,7 +12,7 @@ use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, dns_names
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_members};
+use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed, fetch_members};
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -63,6 +63,7 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         .collect();
     let is_former = |former: &&FormerHost| !is_refused && former.services.iter().any(|service| may_be_name_of(service, &name));
     let former: Vec<FormerHost> = services.former.iter().filter(is_former).cloned().collect();
+    let failed = if former.is_empty() { Vec::new() } else { fetch_failed(client).await? };
     let configs: Configs = fetch_all(client, "/api/v1/configs").await?;
     let host = host_of(&name).filter(|_| !is_refused);
     for config in &configs.configs {
@@ -108,11 +109,8 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
             vec![published.host.clone(), published.source.to_owned(), published.data.clone(), answer]
         };
         let former = |former: &FormerHost| {
-            let answer = format!(
-                "left out: it failed or left the cluster at {}; see `hivemind history {}`",
-                format_time(Some(former.left_ms)),
-                former.host
-            );
+            let change = if failed.iter().any(|host| host.failure.name == former.host) { "failed" } else { "left the cluster" };
+            let answer = format!("left out: it {change} at {}; see `hivemind history {}`", format_time(Some(former.left_ms)), former.host);
             vec![former.host.clone(), "service".to_owned(), "-".to_owned(), answer]
         };
         let rows: Vec<_> = explanation.published.iter().map(row).chain(explanation.former.iter().map(former)).collect();
