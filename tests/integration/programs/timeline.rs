@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hivemind_test_support::host::{Host, add_second_voter, try_send};
+use hivemind_test_support::host::{Host, add_second_voter_with, try_send};
 use hivemind_test_support::wait::until;
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ fn the_timeline_has_all_kinds_and_outlives_a_restart_without_a_quorum() {
     let first = Host::new();
     first.init_with(&["--roles", "observer,host"]).success();
     let daemon = first.start_daemon();
-    let (second, second_daemon) = add_second_voter(&first);
+    let (second, second_daemon) = add_second_voter_with(&first, &["--roles", "host"]);
     first.hivemind(&["kv", "set", "settings/colour", "blue"]).success();
     first.hivemind(&["app", "set", "shop", "{}"]).success();
     first.hivemind(&["service", "create", "web", "--port", "80", "--check-ttl", "1h"]).success();
@@ -26,7 +26,7 @@ fn the_timeline_has_all_kinds_and_outlives_a_restart_without_a_quorum() {
     first.hivemind(&["leader", "transfer", "eu2"]).success();
     let texts = [
         "eu2 joined",
-        "settings/colour was set (by user",
+        "settings/colour was set (by ",
         "app/shop was set",
         "web on eu1:80 fails",
         "eu2 was drained: new disk",

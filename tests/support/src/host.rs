@@ -278,9 +278,14 @@ pub fn free_port() -> u16 {
 
 /// Adds the second voter `eu2` to the cluster of `first`. An operator must add it, because the cluster prefers an odd number of voters.
 pub fn add_second_voter(first: &Host) -> (Host, Process) {
-    let token = first.create_token(&["--voter"]);
+    add_second_voter_with(first, &[])
+}
+
+/// Like [`add_second_voter`], with further options for the token and the join.
+pub fn add_second_voter_with(first: &Host, options: &[&str]) -> (Host, Process) {
+    let token = first.create_token(&[&["--voter"], options].concat());
     let second = Host::new();
-    second.join(&[&token, "--voter"], "eu2").success();
+    second.join(&[&[token.as_str(), "--voter"], options].concat(), "eu2").success();
     let daemon = second.start_daemon();
     first.poll(&["voters"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
     first.hivemind(&["voters", "add", "eu2"]).success();
