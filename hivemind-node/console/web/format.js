@@ -4,6 +4,10 @@
 export const readable = (text) =>
   text.replace(/(:\/\/[^\s/:@"]*):[^\s/"]*@/g, "$1:***@").replace(/[\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
 
+/** Records name a local user by its number, which also identifies a repeated write. @param {string} [author] */
+export const person = (author = "") =>
+  author.replace(/^user (\d+)(?= on |$)/, (_, uid) => (uid === "0" ? "root" : `a local user (uid ${uid})`));
+
 export const number = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).format;
 
 /** @param {number} amount @param {string} noun */

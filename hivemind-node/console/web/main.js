@@ -3,7 +3,7 @@
 import { has, login, session } from "./access.js";
 import { get, hasCredential, pass, redeem, statusOf, v1 } from "./api.js";
 import { h, show } from "./dom.js";
-import { clock, messageOf } from "./format.js";
+import { clock, messageOf, person } from "./format.js";
 import { repeat, troubles } from "./live.js";
 import { access } from "./pages/access.js";
 import { applications } from "./pages/applications.js";
@@ -120,7 +120,7 @@ function frame() {
       {},
       h("button.find", { onclick: search }, "Search", h("kbd", {}, "/")),
       word ? badge("down", word) : session.access && badge("up", "Live"),
-      h("span.note.user", {}, session.access?.name),
+      h("span.note.user", {}, person(session.access?.name)),
       h("button", { onclick: switchTheme, "aria-label": "Switch between light and dark" }, "◐"),
       user,
     ),

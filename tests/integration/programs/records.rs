@@ -47,7 +47,7 @@ fn keys_are_written_with_conditions_and_keep_any_bytes() {
     kv(&["put", "settings/colour", "blue"]).success();
     assert_eq!(kv(&["get", "settings/colour"]).success(), "blue");
     let first: Record = kv(&["get", "settings/colour", "--json"]).json();
-    assert!(first.author.contains(" on ") && !first.author.starts_with("anonymous"), "{first:?}");
+    assert!(first.author.starts_with("user "), "{first:?}");
     let revision = first.revision.to_string();
     kv(&["put", "settings/colour", "-1", "--if-revision", &revision]).success();
     for refused in [

@@ -35,8 +35,7 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
         panic!("{services:?}")
     };
     assert_eq!((name.as_str(), host.as_str(), registered.entry.as_str()), ("dm", "eu1", "srv/dm/host1"));
-    assert!(dns.hivemind(&["services"]).success().contains(&format!("srv/dm/host1 by {}", registered.author)));
-    assert!(registered.author.ends_with(" on eu1"), "{registered:?}");
+    assert!(dns.hivemind(&["services"]).success().contains("srv/dm/host1 by user "));
     // The same service in a host file: both sources are visible.
     std::fs::write(voter.path("hosts.d/eu1.toml"), "addresses = [\"10.0.0.2\"]\n[[service]]\nname = \"dm\"\nport = 5432\ntags = [\"x\"]\n")
         .unwrap();

@@ -26,7 +26,7 @@ fn the_timeline_has_all_kinds_and_outlives_a_restart_without_a_quorum() {
     first.hivemind(&["leader", "transfer", "eu2"]).success();
     let texts = [
         "eu2 joined",
-        "settings/colour was set (by ",
+        "settings/colour was set (by user",
         "app/shop was set",
         "web on eu1:80 fails",
         "eu2 was drained: new disk",

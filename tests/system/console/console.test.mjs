@@ -248,7 +248,8 @@ story("a drain says why an instance is left out, and who has asked for it", "", 
   await page.locator(".bars a").first().click();
   await see(page, "Back to now");
   await page.goBack();
-  await see(page.getByRole("listitem").filter({ hasText: "drain member web3" }), `${userInfo().username} on voter1`);
+  const { uid } = userInfo();
+  await see(page.getByRole("listitem").filter({ hasText: "drain member web3" }), uid === 0 ? "root on voter1" : `(uid ${uid}) on voter1`);
 });
 
 async function failRecord(subject) {

@@ -5,7 +5,7 @@ import { post, statusOf, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { differences } from "../diff.js";
 import { h, redraw, valueOf } from "../dom.js";
-import { size } from "../format.js";
+import { person, size } from "../format.js";
 import { writtenKey } from "../key-names.js";
 import { resource } from "../live.js";
 import { inRegion, tail } from "../parts/tail.js";
@@ -27,7 +27,7 @@ const isEditable = (text = "") => !text.includes("\r") || !/[\r\n]/.test(text.re
 
 /** @param {Stored} record */
 const origin = ({ revision, author, time_ms }) =>
-  h("span.note", {}, `revision ${revision} · ${author || "end of its lifetime"} · `, time(time_ms));
+  h("span.note", {}, `revision ${revision} · ${person(author) || "end of its lifetime"} · `, time(time_ms));
 
 /** @param {AbortSignal} signal @param {string} table @param {string} key */
 export function keyEditor(signal, table, key) {
@@ -83,7 +83,7 @@ export function keyEditor(signal, table, key) {
         h(
           "div.hint",
           { role: "alert" },
-          `${current ? `${current.author} has changed` : "Someone has deleted"} this key while you were editing:`,
+          `${current ? `${person(current.author)} has changed` : "Someone has deleted"} this key while you were editing:`,
           differences(textOf(draft.base), textOf(current)),
         ),
       current?.base64 && !draft

@@ -4,7 +4,7 @@ import { mayWrite } from "../access.js";
 import { get, post, statusOf, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { h } from "../dom.js";
-import { messageOf, number } from "../format.js";
+import { messageOf, number, person } from "../format.js";
 import { repeat, resource, sleep } from "../live.js";
 import { liveTimeline } from "../parts/entries.js";
 import { here, param } from "../router.js";
@@ -51,7 +51,7 @@ function allRuns(signal) {
               Command: command,
               Targets: { cell: progress, order: ({ targets }) => targets },
               Sent: timeColumn(({ time_ms }) => time_ms),
-              Author: ({ author }) => h("span.note", {}, author),
+              Author: ({ author }) => h("span.note", {}, person(author)),
             },
             "No runs yet. Try `hivemind run --on 'web*' -- uptime`.",
           )
@@ -96,7 +96,11 @@ function oneRun(signal) {
           run.cancelled === undefined &&
           action("Cancel run", () => post(v1(["runs", id, "cancel"])), question),
       ),
-      h("section.card", {}, facts({ Command: command(run), Sent: [time(run.time_ms), ` by ${run.author}`], Targets: progress(run) })),
+      h(
+        "section.card",
+        {},
+        facts({ Command: command(run), Sent: [time(run.time_ms), ` by ${person(run.author)}`], Targets: progress(run) }),
+      ),
       h(
         "div.columns.narrow",
         {},

@@ -5,7 +5,7 @@ import { post, v1 } from "../api.js";
 import { sampler, sparkline } from "../charts.js";
 import { action } from "../dialogs.js";
 import { h } from "../dom.js";
-import { count, duration, matches, number, readable, size } from "../format.js";
+import { count, duration, matches, number, person, readable, size } from "../format.js";
 import { resource } from "../live.js";
 import { inRegion, regionChoice, tail } from "../parts/tail.js";
 import { go, here, param } from "../router.js";
@@ -149,7 +149,7 @@ function newestRecords(signal, { name, revision }) {
               Time: timeColumn((one) => one.time_ms),
               Subject: (one) => h("span.mono", {}, one.subject),
               Content: (one) => h("span.mono", {}, one.text),
-              Author: (one) => h("span.note", {}, one.author),
+              Author: (one) => h("span.note", {}, person(one.author)),
             },
             "No such records lately. New ones appear here; `hivemind stream append` writes one.",
           )

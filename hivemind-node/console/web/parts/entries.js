@@ -2,6 +2,7 @@
 
 import { v1 } from "../api.js";
 import { h } from "../dom.js";
+import { person } from "../format.js";
 import { follow } from "../live.js";
 import { href } from "../router.js";
 import { advice, card, empty, hint, pending, time } from "../widgets.js";
@@ -54,7 +55,7 @@ const row = (/** @type {Entry} */ entry) =>
     h("i", entry.failure ? { role: "img", "aria-label": "failure" } : {}, entry.failure && "!"),
     h("span.kind", {}, entry.kind),
     h("a", { href: target(entry) }, advice(entry.text)),
-    h("span.note", {}, entry.author),
+    h("span.note", {}, person(entry.author)),
   );
 
 /** @param {Timeline} page */
