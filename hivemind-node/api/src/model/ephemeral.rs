@@ -104,7 +104,7 @@ impl TokenDetails {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct AdmittedHostDetails {
-    /// The hosts of this page. Those that are not members can join at any time.
+    /// The hosts of this page. A host that is not a member can join at any time.
     pub hosts: Vec<MaybeEphemeral<AdmittedHost>>,
     /// Always true: only voters have this list, and they know all hosts.
     pub complete: bool,

@@ -119,7 +119,7 @@ fn stored_address(found: &Found, key: &str) -> Option<IpAddr> {
     found.get(key)?.parse().ok()
 }
 
-/// Decides between the stored address and the one that a new host would take.
+/// Decides between the stored address and the choice of a new host.
 fn choose(stored: Option<IpAddr>, fresh: Result<IpAddr, String>, own: &[OwnAddress]) -> Result<IpAddr, String> {
     let Some(stored) = stored.filter(|ip| is_local_address(*ip)) else { return fresh };
     let rank = |ip: IpAddr| own.iter().filter(|own| own.ip == ip).map(OwnAddress::rank).min();
