@@ -50,6 +50,8 @@ pub(crate) struct Links {
     links: OrdMap<PublicKey, Link>,
     /// The keys of the members whose links were ever slow or busy.
     keys: OrdMap<NodeId, PublicKey>,
+    /// On a ship: the voter to which this node keeps its connection, while that works. Requests go there first.
+    pub(crate) home_voter: Option<NodeId>,
 }
 
 impl Links {

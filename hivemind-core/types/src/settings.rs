@@ -8,6 +8,7 @@ use crate::ids::PublicKey;
 use crate::injected_bug::InjectedBug;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::feature::{self, FeatureName};
+use crate::wire::site::Location;
 use crate::wire::timing::Timing;
 
 /// The typical time until a neighbor has probed a silent host, and the leader has the reports. The rest of `down_after` is for direct pings.
@@ -270,6 +271,16 @@ impl Settings {
         settings.configs.offer_retry = Duration::from_millis(100);
         settings.configs.compare_interval = Duration::from_millis(250);
         settings
+    }
+
+    /// Where this node is. Default: `None`, which means that it has no site.
+    pub fn location(&self) -> Option<Location> {
+        Location::declared_in(&self.features)
+    }
+
+    /// Puts this node in a site. Call this after any change of [`features`](Self::features), which carry the location.
+    pub fn set_location(&mut self, location: Option<&Location>) {
+        Location::declare(location, &mut self.features);
     }
 
     /// Whether this machine has the deliberate bug.

@@ -9,6 +9,7 @@ use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
 use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
+use crate::wire::site::SiteName;
 
 /// How far a view can be trusted. All fields are false in normal operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,17 +75,54 @@ impl View {
     /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last ids. Never send clients to their addresses:
     /// other machines may have these now.
     pub fn last_configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
-        &self.cluster_state.last_configs.0
+        &self.cluster_state.local.last_configs
     }
 
     /// Replaces the [last configs](Self::last_configs).
     pub fn set_last_configs(&mut self, configs: OrdMap<NodeId, Arc<SignedConfig>>) {
-        self.cluster_state.last_configs.0 = configs;
+        self.cluster_state.local.last_configs = configs;
     }
 
-    /// Whether this node can reach a member. Members that it does not probe count as reachable.
+    /// Whether this node can reach a member. A subscriber also knows that of other sites, and without a leader of other neighborhoods.
+    /// Members of which this node knows nothing count as reachable.
     pub fn is_reachable(&self, node: NodeId) -> bool {
         !self.unreachable.contains(&node)
+    }
+
+    /// Whether the voters have marked a member as failed. If they have only lost contact with this node's site, that does not count here.
+    pub fn has_failed(&self, node: NodeId) -> bool {
+        self.cluster_state.has_failed_for(node, self.node)
+    }
+
+    /// The site of this node.
+    pub fn site(&self) -> Option<&str> {
+        self.cluster_state.site_of(self.node)
+    }
+
+    /// How near a site is: 0 for that of this node, then 1, 2 and so on by the round trip. All sites without a measurement have `usize::MAX`.
+    /// Only subscribers measure. If the order changes, [everything](ViewChanges::everything) has changed.
+    pub fn site_rank(&self, site: Option<&str>) -> usize {
+        if site == self.site() {
+            return 0;
+        }
+        let nearest = &self.cluster_state.local.nearest_sites;
+        nearest.iter().position(|known| known.as_ref().map(SiteName::as_str) == site).map_or(usize::MAX, |index| index + 1)
+    }
+
+    /// Sets the other sites for [`View::site_rank`], the nearest first.
+    pub fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
+        self.cluster_state.local.nearest_sites = sites;
+    }
+
+    /// The voter to which a host [of a ship](MemberInfo::is_aboard) keeps its connection. Only that host and the voters know it.
+    /// `None` while the host has no such connection.
+    pub fn home_voter_of(&self, node: NodeId) -> Option<NodeId> {
+        self.cluster_state.local.home_voters.get(&node).copied()
+    }
+
+    /// Sets the voters for [`View::home_voter_of`], by host.
+    pub fn set_home_voters(&mut self, voters: OrdMap<NodeId, NodeId>) {
+        self.cluster_state.local.home_voters = voters;
     }
 
     /// Whether clients should be sent to a member's services.
@@ -93,7 +131,7 @@ impl View {
             Availability::Drained
         } else if self.cluster_state.restarting_until(node).is_some() {
             Availability::Restarting
-        } else if self.is_reachable(node) && !self.cluster_state.has_failed(node) {
+        } else if self.is_reachable(node) && !self.has_failed(node) {
             Availability::Up
         } else {
             Availability::Down

@@ -14,7 +14,6 @@ use crate::time::Timestamp;
 use crate::wire::access::AdmissionChange;
 use crate::wire::event::{Event, LeaveReason};
 use crate::wire::feature::HOSTS_2;
-use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
 
 /// The maximum number of hosts that are remembered. A further one displaces the host with the lowest id.
@@ -87,18 +86,6 @@ impl<'de> Deserialize<'de> for AbsentHosts {
     }
 }
 
-/// A part of a [`View`](crate::view::View), which is released and cannot get another field. It is neither encoded nor compared with the state.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct LastConfigs(pub(crate) OrdMap<NodeId, Arc<SignedConfig>>);
-
-impl PartialEq for LastConfigs {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for LastConfigs {}
-
 impl ClusterState {
     /// The hosts that are down, by name. Empty in a slice, and without the feature `hosts-2`.
     pub fn absent_hosts(&self) -> &OrdMap<NodeName, AbsentHost> {
@@ -137,7 +124,7 @@ impl ClusterState {
             return;
         }
         match event {
-            Event::RestartOverdue { node } if !self.stays_when_down(*node) => self.absent.remove(Some(*node)),
+            Event::RestartOverdue { node } if !self.stays_when_down(*node) && !self.is_cut_off(*node) => self.absent.remove(Some(*node)),
             Event::Left { node, reason: LeaveReason::Failed { .. }, .. } | Event::RestartOverdue { node } => {
                 if let Some(member) = self.members.get(node) {
                     self.absent.mark_down(member, time);

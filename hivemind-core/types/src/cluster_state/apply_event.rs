@@ -59,6 +59,9 @@ impl ClusterState {
     }
 
     fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>, time: Timestamp) -> Option<()> {
+        if let (Event::RestartOverdue { node }, Some(EventDetail::CutOff)) = (event, &detail) {
+            return self.member_cut_off(*node, event, time);
+        }
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
             && *detail != EventDetail::EphemeralHostGone
@@ -120,6 +123,13 @@ impl ClusterState {
                 Some(())
             }
         }
+    }
+
+    fn member_cut_off(&mut self, node: NodeId, event: &Event, time: Timestamp) -> Option<()> {
+        self.restarting.insert(node, super::CUT_OFF);
+        self.update_ties(event);
+        self.update_absent_hosts(event, time);
+        self.is_member(node).then_some(())
     }
 
     fn member_joined(

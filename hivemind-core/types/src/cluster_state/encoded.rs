@@ -17,10 +17,11 @@ use serde::ser::SerializeTuple as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use thiserror::Error;
 
-use super::absent_hosts::{AbsentHosts, LastConfigs};
+use super::absent_hosts::AbsentHosts;
 use super::credentials::{CredentialAdditions, CredentialTable};
 use super::deleted_regions::DeletedRegions;
 use super::host_ties::HostTies;
+use super::local_knowledge::LocalKnowledge;
 use super::{
     ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
 };
@@ -257,7 +258,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
-            last_configs: LastConfigs::default(),
+            local: LocalKnowledge::default(),
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }
     }

@@ -146,7 +146,7 @@ impl ClusterState {
         match event {
             Event::Joined { member, .. } => self.ties.on_joined(member),
             Event::AbsentHostEvicted { name, .. } if self.member_by_name(name).is_none() => self.ties.forget(name),
-            Event::RestartOverdue { node } if self.stays_when_down(*node) => {
+            Event::RestartOverdue { node } if self.stays_when_down(*node) || self.is_cut_off(*node) => {
                 self.ties.down.insert(*node, index);
             }
             Event::Restarted { node } | Event::Restarting { node, .. } => {

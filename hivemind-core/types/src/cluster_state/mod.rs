@@ -16,7 +16,9 @@ mod encoded;
 mod host_ties;
 #[cfg(feature = "injected-bugs")]
 mod injected_bug;
+mod local_knowledge;
 mod node_id_set;
+mod sites;
 mod slice;
 mod trusted_cas;
 
@@ -27,12 +29,13 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 pub use self::absent_hosts::AbsentHost;
-use self::absent_hosts::{AbsentHosts, LastConfigs};
+use self::absent_hosts::AbsentHosts;
 pub use self::apply_event::ApplyEventError;
 pub use self::chunked_encoding::{ClusterStateCursor, put_entries};
 pub use self::credentials::{CredentialTable, KnownCredential, SecretStatus};
 use self::deleted_regions::DeletedRegions;
 use self::host_ties::HostTies;
+use self::local_knowledge::LocalKnowledge;
 pub use self::node_id_set::NodeIdSet;
 pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
@@ -60,6 +63,8 @@ const GENERATION_STEP: u64 = 1 << 32;
 
 /// The entry in `restarting` of a voter or learner that failed.
 const FAILED: Timestamp = Timestamp(0);
+/// That of a member that is [cut off](ClusterState::is_cut_off). All later times are real ones.
+const CUT_OFF: Timestamp = Timestamp(1);
 
 /// A list of members that every node knows, whatever its scope. So a host finds its subscribers, and a new node the roles
 /// that it depends on.
@@ -188,7 +193,7 @@ pub struct ClusterState {
     /// Empty in a slice.
     absent: AbsentHosts,
     /// Empty outside of a view.
-    pub(crate) last_configs: LastConfigs,
+    pub(crate) local: LocalKnowledge,
 }
 
 impl ClusterState {
@@ -227,7 +232,7 @@ impl ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
-            last_configs: LastConfigs::default(),
+            local: LocalKnowledge::default(),
         };
         cluster_state.add_to_lists(&first);
         cluster_state.insert_member(first).expect("a new cluster has no other names and keys");
@@ -435,7 +440,8 @@ impl ClusterState {
         &self.listed
     }
 
-    /// The members that announced a restart, in every scope, with the latest time of their return. The time is 0 for voters that failed.
+    /// The members that announced a restart, in every scope, with the latest time of their return. The time is 0 for voters that failed,
+    /// and 1 for members that are cut off.
     pub fn restarting(&self) -> &OrdMap<NodeId, Timestamp> {
         &self.restarting
     }
@@ -576,7 +582,7 @@ impl ClusterState {
 
     /// Any member that announced a restart, and has not returned.
     pub fn first_restarting(&self) -> Option<NodeId> {
-        self.restarting.iter().find(|(_, until)| **until != FAILED).map(|(&node, _)| node)
+        self.restarting.iter().find(|(_, until)| **until > CUT_OFF).map(|(&node, _)| node)
     }
 
     /// Whether a member has not followed the current generation yet. It counts as restarting, although it announced no restart.
@@ -595,16 +601,17 @@ impl ClusterState {
 
     /// The latest time at which a member returns from its announced restart, in every scope.
     pub fn restarting_until(&self, node: NodeId) -> Option<Timestamp> {
-        self.restarting.get(&node).copied().filter(|until| *until != FAILED)
+        self.restarting.get(&node).copied().filter(|until| *until > CUT_OFF)
     }
 
-    /// Whether a voter or learner of any Raft group has failed, and stays a member until it is replaced. In every scope.
+    /// Whether a voter or learner of any Raft group has failed, and stays a member until it is replaced. Also true for a member that
+    /// [is cut off](ClusterState::is_cut_off). In every scope.
     pub fn has_failed(&self, node: NodeId) -> bool {
-        self.restarting.get(&node) == Some(&FAILED)
+        self.restarting.get(&node).is_some_and(|until| *until <= CUT_OFF)
     }
 
     /// The members for which [`ClusterState::has_failed`] is true.
     pub fn failed(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.restarting.iter().filter(|(_, until)| **until == FAILED).map(|(&node, _)| node)
+        self.restarting.iter().filter(|(_, until)| **until <= CUT_OFF).map(|(&node, _)| node)
     }
 }

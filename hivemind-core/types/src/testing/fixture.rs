@@ -4,8 +4,9 @@ use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::ids::{ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeId, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Signature, hash};
 use crate::view::View;
-use crate::wire::event::{Event, LogEvent, VotingStatus};
+use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
 use crate::wire::member_info::{MemberInfo, RoleSpec};
+use crate::wire::site::{Location, SiteName};
 
 /// Signatures that are not secure, but differ by key and content.
 #[derive(Clone, Copy, Debug)]
@@ -73,6 +74,21 @@ pub fn named_member(counter: u64, name: &str) -> MemberInfo {
         grants: Default::default(),
         joined: Index(counter.saturating_sub(1)),
     }
+}
+
+/// The same member in a site.
+pub fn in_site(mut member: MemberInfo, site: &str, is_behind_nat: bool) -> MemberInfo {
+    let location = Location::new(SiteName::new(site).expect("the sites in tests are valid"), is_behind_nat);
+    Location::declare(Some(&location), &mut member.features);
+    member.voter_eligible &= !is_behind_nat;
+    member
+}
+
+/// Marks a member as cut off with the next event.
+pub fn cut_off(cluster_state: &mut ClusterState, node: NodeId) {
+    let index = cluster_state.position().index.next();
+    let logged = LogEvent::with_detail(index, Default::default(), &Event::RestartOverdue { node }, Some(&EventDetail::CutOff));
+    cluster_state.apply(&logged).expect("the node is a member");
 }
 
 /// The view of the first member, after the others have joined.

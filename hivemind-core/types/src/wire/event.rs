@@ -213,6 +213,8 @@ pub enum EventDetail {
     Rebooted(Reboot),
     /// With [`Event::Left`] or [`Event::AbsentHostEvicted`]: an ephemeral host has left, was forgotten, or has lost its name to a new one.
     EphemeralHostGone,
+    /// With [`Event::RestartOverdue`]: the member [is cut off](crate::cluster_state::ClusterState::is_cut_off).
+    CutOff,
 }
 
 /// Why a membership ended.

@@ -60,11 +60,14 @@ pub const SERVICES_2: &str = "services-2";
 /// Hosts that are down stay listed with their services, and hosts can be ephemeral.
 pub const HOSTS_2: &str = "hosts-2";
 
+/// Hosts can be in [sites](super::site). Subscribers find failed hosts without a quorum.
+pub const SITES: &str = "sites";
+
 /// A cluster can admit 131,072 hosts instead of 65,536.
 pub const MANY_HOSTS: &str = "many-hosts";
 
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 9] = [
+pub const KNOWN: [(&str, &str); 10] = [
     (CREDENTIALS_2, "credentials with a lifetime, their rotation, and credentials for monitoring"),
     (HOSTS_2, "hosts that are down stay listed with their services; ephemeral hosts"),
     (MANY_HOSTS, "more than 65,536 hosts"),
@@ -73,6 +76,7 @@ pub const KNOWN: [(&str, &str); 9] = [
     (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
     (SERVICES_2, "all options for all registered services, and 1,024 services on a host"),
     (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),
+    (SITES, "sites and ships; DNS servers and proxies find failed hosts without a quorum"),
     (TIMING, "sessions, bound entries and votes in regions outlast a short failure; a reboot ends sessions; the times can be set"),
 ];
 

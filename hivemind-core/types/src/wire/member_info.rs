@@ -9,6 +9,7 @@ use super::feature::FeatureName;
 use super::grants::Grants;
 use super::label::Label;
 use super::region::RegionName;
+use super::site;
 use crate::ids::{Index, NeighborhoodId, NodeId, NodeName, PublicKey, SectionKind};
 use crate::keys::Signature;
 
@@ -88,7 +89,7 @@ pub struct MemberInfo {
     /// The public key, which identifies the node permanently.
     pub key: PublicKey,
     /// The addresses at which it listens for peers, in order of preference. At most [`MAX_ADDRESSES`], and none if it is
-    /// [behind NAT](Self::is_behind_nat).
+    /// [behind NAT](Self::is_behind_nat) without a site.
     pub addresses: Vec<SocketAddr>,
     /// The version of `addresses`. It is 0 when the node joins, and the member increments it with each change.
     pub address_seq: u64,
@@ -96,7 +97,8 @@ pub struct MemberInfo {
     pub roles: Vec<RoleSpec>,
     /// Whether it may become a voter.
     pub voter_eligible: bool,
-    /// The optional features that it supports, at most [`MAX_FEATURES`](super::feature::MAX_FEATURES).
+    /// The optional features that it supports, at most [`MAX_FEATURES`](super::feature::MAX_FEATURES). The set also
+    /// [declares](FeatureName::declares_location) its site.
     pub features: BTreeSet<FeatureName>,
     /// Whether an operator took its services out of all answers.
     pub is_drained: bool,
@@ -112,12 +114,26 @@ pub struct MemberInfo {
 }
 
 impl MemberInfo {
-    /// Whether no node can connect to it: it has no addresses, and cannot vote.
+    /// Whether no node outside its site can connect to it. Without a site, it has no addresses, and no node can.
     ///
-    /// It keeps connections to the voters and to its other neighbors open, so these can send to it. Do not let it pass messages on: two
-    /// such members never reach each other.
+    /// It cannot vote in the cluster, and opens its connections itself. Do not let it pass messages on to other sites.
     pub fn is_behind_nat(&self) -> bool {
-        self.addresses.is_empty() && !self.voter_eligible
+        (self.addresses.is_empty() || site::declares_nat(&self.features)) && !self.voter_eligible
+    }
+
+    /// The name of its site. The members without one form a site of their own.
+    pub fn site(&self) -> Option<&str> {
+        site::declared_site(&self.features)
+    }
+
+    /// Whether it is on a *ship*: behind NAT, and in a site.
+    pub fn is_aboard(&self) -> bool {
+        self.site().is_some() && self.is_behind_nat()
+    }
+
+    /// Whether `other` can open a connection to it.
+    pub fn accepts_connections_from(&self, other: &MemberInfo) -> bool {
+        !self.is_behind_nat() || (!self.addresses.is_empty() && self.site() == other.site())
     }
 
     /// Whether it subscribes to a kind that `publisher` publishes.

@@ -23,6 +23,7 @@ pub mod recovery;
 pub mod region;
 pub mod run;
 pub mod run_order;
+pub mod site;
 pub mod target_tree;
 pub mod timing;
 

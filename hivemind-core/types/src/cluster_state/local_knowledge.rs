@@ -1,0 +1,25 @@
+//! The parts of a view that its released type has no fields for.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use crate::ids::NodeId;
+use crate::wire::host_config::SignedConfig;
+use crate::wire::site::SiteName;
+
+/// What only one node knows. It is neither encoded nor compared with the state. The methods of the view describe the fields.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LocalKnowledge {
+    pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,
+    pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
+    pub(crate) home_voters: OrdMap<NodeId, NodeId>,
+}
+
+impl PartialEq for LocalKnowledge {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for LocalKnowledge {}

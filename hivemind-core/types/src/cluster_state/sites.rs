@@ -1,0 +1,40 @@
+//! The sites of members and neighborhoods, and the members that are cut off from the voters.
+
+use super::{CUT_OFF, ClusterState, Neighborhood};
+use crate::ids::NodeId;
+
+impl ClusterState {
+    /// The site of a member in scope, or of a host that is down.
+    pub fn site_of(&self, node: NodeId) -> Option<&str> {
+        self.host(node)?.site()
+    }
+
+    /// The site in which all members of a neighborhood are.
+    pub fn site_of_neighborhood(&self, neighborhood: &Neighborhood) -> Option<&str> {
+        self.site_of(*neighborhood.members.get_min()?)
+    }
+
+    /// Whether a member is in scope, and [on a ship](crate::wire::member_info::MemberInfo::is_aboard).
+    pub fn is_aboard(&self, node: NodeId) -> bool {
+        self.member(node).is_some_and(|member| member.is_aboard())
+    }
+
+    /// Whether the member `from` can open a connection to the member `to`. True if `to` is out of scope.
+    pub fn can_connect(&self, from: NodeId, to: NodeId) -> bool {
+        let Some(to) = self.member(to).filter(|to| to.is_behind_nat()) else { return true };
+        self.member(from).is_some_and(|from| to.accepts_connections_from(from))
+    }
+
+    /// Whether the voters have lost contact with a member, but no host of its site has reported it as failed. In every scope.
+    ///
+    /// It may work in its site, so it keeps its id. For all other sites, it [has failed](ClusterState::has_failed).
+    pub fn is_cut_off(&self, node: NodeId) -> bool {
+        self.restarting.get(&node) == Some(&CUT_OFF)
+    }
+
+    /// Like [`ClusterState::has_failed`], but a member that is only cut off has not failed for an `observer` in its own site.
+    pub fn has_failed_for(&self, node: NodeId, observer: NodeId) -> bool {
+        let is_in_same_site = || self.site_of(node).is_some_and(|site| self.site_of(observer) == Some(site));
+        self.has_failed(node) && !(self.is_cut_off(node) && is_in_same_site())
+    }
+}
