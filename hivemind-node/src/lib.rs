@@ -19,6 +19,7 @@ pub use hivemind_core::{
         event::{Event, LeaveReason},
         member_info::MemberInfo,
         region::{RegionName, RegionNameError},
+        site::{Location, SiteName, SiteNameError},
         timing::Timing,
     },
 };

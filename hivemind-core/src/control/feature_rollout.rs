@@ -130,7 +130,9 @@ impl FeatureRollout {
     pub(crate) fn update(&mut self, state: &ReplicatedState, ctx: &mut Context<'_>) {
         let (now, supported) = (ctx.now.time, &ctx.settings.features);
         let elapsed = self.updated_at.replace(now).map_or(Duration::ZERO, |before| now.since(before));
-        let is_pending = |feature: &FeatureName| supported.contains(feature) && !state.cluster_state.features().contains(feature);
+        let is_pending = |feature: &FeatureName| {
+            supported.contains(feature) && !feature.declares_location() && !state.cluster_state.features().contains(feature)
+        };
         let had_pending = !self.pending.is_empty();
         self.pending.retain(|feature, _| is_pending(feature));
         for feature in supported.iter().filter(|feature| is_pending(feature)) {

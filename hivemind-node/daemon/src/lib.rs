@@ -80,7 +80,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// A builder for the node that the settings describe, with its roles.
+/// A builder for the node that the settings describe, with its roles. The caller adds the [site](EffectiveSettings::site).
 pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
     let mut machine_settings = Settings::default();
     machine_settings.regions.min_free_bytes = settings.min_free_bytes;
@@ -145,7 +145,7 @@ async fn run_node(
     let mut settings = prepared.settings.clone();
     let refused_votes = ephemeral::remove_votes(&mut settings);
     let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System { resource: "threads", source })?;
-    let node = node_builder(&settings).protocol_runtime(protocol.handle()).start().await?;
+    let node = node_builder(&settings).site(prepared.site.clone()).protocol_runtime(protocol.handle()).start().await?;
     let unkept = prepared.keep_found().err().map(|error| format!("{error}; the next start looks for the name and the addresses again"));
     node.handle().set_problems_of("name and addresses", ProblemKind::Storage, unkept);
     node.handle().set_problems_of("votes", ProblemKind::NotAdmitted, refused_votes);

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use hivemind_api::model::{DaemonSetting, Reloaded, SettingChange};
 use hivemind_core::ids::NodeName;
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
 use hivemind_server::CertificateFiles;
 use thiserror::Error;
@@ -40,6 +41,7 @@ pub(super) struct RunningSettings {
     /// The texts at the start, or at the last successful reload.
     sources: SettingsSources,
     pub(super) settings: NodeSettings,
+    site: Option<SiteName>,
     certificate: Option<CertificateFiles>,
     metrics_listen: Vec<MetricsAddress>,
     /// The value of each setting in TOML.
@@ -61,6 +63,7 @@ impl RunningSettings {
             config: config.to_owned(),
             sources: started_with.sources,
             settings: started_with.settings,
+            site: started_with.site,
             certificate: started_with.certificate,
             metrics_listen: started_with.metrics_listen,
             values: by_path(started_with.values),
@@ -95,9 +98,10 @@ impl RunningSettings {
     }
 
     fn needs_restart(&self, new: &EffectiveSettings) -> Vec<String> {
+        let site = (self.site != new.site).then(|| "site".to_owned());
         let certificate = (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
         let metrics = (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
-        self.settings.needs_restart(&new.settings).into_iter().chain(certificate).chain(metrics).collect()
+        self.settings.needs_restart(&new.settings).into_iter().chain(site).chain(certificate).chain(metrics).collect()
     }
 
     fn changes(&self, new: &EffectiveSettings) -> Reloaded {

@@ -92,6 +92,13 @@ fn successor_of(host: &EnrolledKey, view: &View) -> (NodePermissions, String) {
         permissions.voter = true;
     }
     let is_voter = member.map_or(permissions.voter, |member| member.voter_eligible);
-    let command = join_command(&Vec::from_iter(roles.iter().map(ToString::to_string)), is_voter);
-    (permissions, if member.is_some_and(|member| member.is_behind_nat()) { command + " --behind-nat" } else { command })
+    let mut command = join_command(&Vec::from_iter(roles.iter().map(ToString::to_string)), is_voter);
+    let last_known = member.or_else(|| Some(&view.cluster_state.absent_hosts().get(&host.info.name)?.member));
+    if let Some(site) = last_known.and_then(|member| member.site()) {
+        command = format!("{command} --site {site}");
+    }
+    if last_known.is_some_and(|member| member.is_behind_nat()) {
+        command += " --behind-nat";
+    }
+    (permissions, command)
 }

@@ -209,6 +209,7 @@ fn take_over_roles(options: &mut NewNodeOptions<'_>, state: &ClusterState, creat
     let replaced = options.name.cloned().or_else(of_machine).and_then(|name| state.member_by_name(&name));
     let roles = replaced.or_else(|| state.member_by_name(creator)).into_iter().flat_map(|member| &member.roles);
     options.default_roles.extend(roles.map(|role| role.name.to_string()).filter(|role| RoleDescriptor::find(ROLES, role).is_some()));
+    options.default_site = replaced.and_then(|member| member.site()).map(str::to_owned);
     options.default_regions.extend(replaced.iter().flat_map(|member| &member.roles).filter_map(|role| RegionName::of_role(&role.name)));
 }
 

@@ -12,7 +12,6 @@ use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::Grants;
-use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_pki::CertificateAuthority;
 use hivemind_runtime::{NewCredential, NodeHandle, RecoveryKey};
 use hivemind_storage::DataFolderSetup;
@@ -61,7 +60,7 @@ pub(crate) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer
     let recovery_key = RecoveryKey::generate().map_err(CliError::refused)?;
     let public_key = recovery_key.public();
     let (cluster, credential, setup) =
-        new_node.run_as_daemon_user(async || create_cluster(new_node.settings(), public_key, args.hold_features, printer).await).await?;
+        new_node.run_as_daemon_user(async || create_cluster(&new_node, public_key, args.hold_features, printer).await).await?;
     let output = NewCluster {
         cluster: cluster.to_string(),
         credential_id: credential.id.to_string(),
@@ -81,12 +80,12 @@ pub(crate) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer
 
 /// Creates the data of the first voter, and runs it until the first credential is committed.
 async fn create_cluster(
-    node_settings: &NodeSettings,
+    new_node: &NewNode,
     recovery_key: PublicKey,
     holds_features: bool,
     printer: &Printer,
 ) -> Result<(ClusterId, NewCredential, DataFolderSetup), CliError> {
-    let data_dir = &node_settings.data_dir;
+    let data_dir = &new_node.settings().data_dir;
     let Some(setup) = DataFolderSetup::begin(data_dir).map_err(CliError::refused)? else {
         let message = format!(
             "{} contains the data of a node or other files; for a new cluster, pass an empty folder with --data-dir",
@@ -107,7 +106,8 @@ async fn create_cluster(
     settings.control.recovery_key = Some(recovery_key);
     // A cluster starts with the features of its first node. The daemon announces the others later.
     let held = if holds_features { std::mem::take(&mut settings.features) } else { BTreeSet::new() };
-    let builder = hivemind_daemon::node_builder(node_settings).new_cluster(ca).settings(settings);
+    let site = new_node.site().filter(|_| !holds_features).cloned();
+    let builder = hivemind_daemon::node_builder(new_node.settings()).site(site).new_cluster(ca).settings(settings);
     let node = builder.start().await.map_err(CliError::refused)?;
     let prepare = async {
         let credential = create_first_credential(node.handle()).await?;

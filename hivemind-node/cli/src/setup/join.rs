@@ -38,7 +38,7 @@ pub struct JoinArgs {
     /// Allow this host to become a voter. The token must allow it too
     #[arg(long)]
     pub voter: bool,
-    /// Other hosts cannot connect to this one, so it opens all connections itself. It cannot vote
+    /// Hosts outside its --site cannot connect to this one, so it connects to them. It cannot be a --voter
     #[arg(long)]
     pub behind_nat: bool,
     /// The settings of the new node.
@@ -58,6 +58,7 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         behind_nat: args.behind_nat,
         default_roles: if args.voter { Vec::new() } else { vec![HOST_ROLE.to_owned()] },
         default_regions: Vec::new(),
+        default_site: None,
         may_observe: true,
         seeds: contacts.token.addresses(),
         members: &contacts.peers,

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{Phase, Status, VotingStatus};
 use hivemind_core::role::{CheckStatus, SettingValue};
+use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::roles::{VOTER_ROLE, is_own_address};
 use hivemind_daemon::settings_file::{AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template};
 use tokio::time::{sleep, timeout};
@@ -51,11 +52,14 @@ impl NewNode {
         if is_new {
             draft.add(Assignment::list("seeds", options.seeds));
             draft.add(Assignment::list("regions", &options.default_regions));
+            if let Some(site) = &options.default_site {
+                draft.add(Assignment::new("site", site.as_str()));
+            }
         }
         let given = EffectiveSettings::of(&draft.sources)?.complete()?;
         let settings = &given.settings;
         hivemind_storage::refuse_newer_data(&settings.data_dir).map_err(CliError::refused)?;
-        repeated.iter().try_for_each(|option| draft.check_agreement(settings, option))?;
+        repeated.iter().try_for_each(|option| draft.check_agreement(&given, option))?;
         let service = if args.foreground { None } else { InstalledService::detect(&config, &settings.data_dir) };
         let has_default_roles = args.roles.is_empty() && draft.added.iter().any(|added| added.value.is_none());
         // A host that joins again without options keeps its former ones.
@@ -97,6 +101,10 @@ impl NewNode {
 
     pub(crate) fn settings(&self) -> &NodeSettings {
         &self.effective.settings
+    }
+
+    pub(crate) fn site(&self) -> Option<&SiteName> {
+        self.effective.site.as_ref()
     }
 
     /// Runs `work`, which creates the node's data, as the user that will run the daemon.

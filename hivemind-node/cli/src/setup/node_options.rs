@@ -9,6 +9,7 @@ use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::ROLES;
 use hivemind_daemon::roles::{DNS_PORT, DNS_ROLE, FIRST_NODE_ROLE};
 use hivemind_daemon::settings_file::{
@@ -41,6 +42,9 @@ pub struct NewNodeArgs {
     /// Regions in which the host takes part, separated by commas. Default: none
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
+    /// Data centre, zone or ship of this host. Default: none; for restore, that of the host that it replaces
+    #[arg(long, value_name = "NAME", value_parser = SiteName::new)]
+    pub site: Option<SiteName>,
     /// Any setting, such as labels=edge,rack=a7 or dns_processor.listen=0.0.0.0:5300; repeatable. Separate the entries of a list by commas
     #[arg(long = "set", value_name = "SETTING=VALUE")]
     pub settings: Vec<Assignment>,
@@ -55,9 +59,10 @@ pub(crate) struct NewNodeOptions<'a> {
     pub(crate) name: Option<&'a NodeName>,
     pub(crate) voter: bool,
     pub(crate) behind_nat: bool,
-    /// The roles and regions for a new settings file, if neither the arguments nor other files have any.
+    /// The roles, regions and site for a new settings file, if neither the arguments nor other files have any.
     pub(crate) default_roles: Vec<String>,
     pub(crate) default_regions: Vec<RegionName>,
+    pub(crate) default_site: Option<String>,
     /// Whether a voter without named roles gets the role `observer`.
     pub(crate) may_observe: bool,
     pub(crate) seeds: &'a [SocketAddr],
@@ -75,6 +80,7 @@ impl<'a> NewNodeOptions<'a> {
             behind_nat: false,
             default_roles,
             default_regions: Vec::new(),
+            default_site: None,
             may_observe: true,
             seeds: &[],
             members,
@@ -106,6 +112,7 @@ impl Draft {
             args.listen.map(|address| Assignment::new("listen", &*address.to_string())),
             Some(Assignment::list("addresses", &args.addresses)).filter(|_| !args.addresses.is_empty()),
             Some(Assignment::new("voter", true)).filter(|_| options.voter),
+            args.site.as_ref().map(|site| Assignment::new("site", site.as_str())),
             Some(Assignment::new("behind_nat", true)).filter(|_| options.behind_nat),
             Some(Assignment::list("regions", &args.regions)).filter(|_| !args.regions.is_empty()),
             args.http_listen.map(|address| Assignment::new("http.listen", &*address.to_string())),
@@ -142,10 +149,10 @@ impl Draft {
     }
 
     /// Refuses an option that would change what the files say.
-    pub(super) fn check_agreement(&self, settings: &NodeSettings, option: &Assignment) -> Result<(), CliError> {
+    pub(super) fn check_agreement(&self, given: &EffectiveSettings, option: &Assignment) -> Result<(), CliError> {
         let mut changed = self.sources.clone();
         changed.set(option.clone());
-        if EffectiveSettings::of(&changed).is_ok_and(|changed| changed.settings == *settings) {
+        if EffectiveSettings::of(&changed).is_ok_and(|changed| changed.settings == given.settings && changed.site == given.site) {
             return Ok(());
         }
         let origin = self.sources.origin_of(&option.path).unwrap_or_else(|| self.sources.config().display().to_string());

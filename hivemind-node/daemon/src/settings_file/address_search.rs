@@ -56,7 +56,7 @@ impl AddressSearch {
                 result.addresses.push(*address);
                 continue;
             }
-            let key = format!("{ROUTE} in {choice}");
+            let key = key_of(choice);
             let stored = stored_address(found, &key);
             let fresh = listed.as_ref().map_err(String::clone).and_then(|own| choice.find_among(own));
             match choose(stored, fresh, own) {
@@ -71,6 +71,17 @@ impl AddressSearch {
             }
         }
         if result.addresses.is_empty() { Err(last_problem) } else { Ok(result) }
+    }
+
+    /// The addresses that were found before, whether or not the machine has them now. `None` if an entry has never worked.
+    pub(super) fn last_result(&self, found: &Found) -> Option<FoundAddresses> {
+        let stored = |key: &str| Some(SocketAddr::new(stored_address(found, key)?, self.listen.port()));
+        let address_for = |choice: &AddressChoice| {
+            if let AddressChoice::Fixed(address) = choice { Some(*address) } else { stored(&key_of(choice)) }
+        };
+        let addresses =
+            if self.choices.is_empty() { vec![stored(ROUTE)?] } else { self.choices.iter().map(address_for).collect::<Option<_>>()? };
+        Some(FoundAddresses { addresses, origins: vec![found.origin()] })
     }
 
     fn can_listen_at(&self, ip: IpAddr) -> bool {
@@ -113,6 +124,11 @@ impl AddressSearch {
         let has_family_of_peers = peers.is_empty() || peers.iter().any(|peer| peer.is_ipv4() == ip.is_ipv4());
         (has_family_of_peers && self.can_listen_at(ip) && !is_link_local(ip)).then_some(ip)
     }
+}
+
+/// The key of the address in a network, or on an interface.
+fn key_of(choice: &AddressChoice) -> String {
+    format!("{ROUTE} in {choice}")
 }
 
 fn stored_address(found: &Found, key: &str) -> Option<IpAddr> {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use hivemind_api::model::DaemonSetting;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
+use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::Seed;
 use hivemind_runtime::enroll::first_voter_addresses;
 use hivemind_server::CertificateFiles;
@@ -16,7 +17,7 @@ use super::assignment::Assignment;
 use super::error::SettingsFileError;
 use super::found::Found;
 use super::metrics_address::MetricsAddress;
-use super::node_settings::{NodeSettings, read_address_choices, read_seeds, read_settings};
+use super::node_settings::{NodeSettings, read_address_choices, read_seeds, read_settings, read_site};
 use super::schema::TOKEN_FILE;
 use super::sources::{KEPT_FILE, SettingsSources};
 use super::toml_document::SettingsDocument;
@@ -26,6 +27,8 @@ use super::toml_document::SettingsDocument;
 pub struct EffectiveSettings {
     /// The values. The name and the addresses are valid only if nothing is [`missing`](Self::missing).
     pub settings: NodeSettings,
+    /// The site of the host.
+    pub site: Option<SiteName>,
     /// The file with the token by which the daemon joins.
     pub token_file: PathBuf,
     /// The operator's own certificate for HTTPS.
@@ -74,10 +77,12 @@ impl EffectiveSettings {
         }
         let certificate = certificate.map(|certificate| CertificateFiles { key: key.unwrap_or_else(|| certificate.clone()), certificate });
         let metrics_listen = document.get("http.metrics_listen", MetricsAddress::read_list).unwrap_or_default();
+        let site = document.peek("site", read_site).flatten();
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
         Ok(EffectiveSettings {
             settings,
+            site,
             token_file,
             certificate,
             metrics_listen,
@@ -181,7 +186,14 @@ fn address_search(document: &SettingsDocument, peers: &[SocketAddr], data_dir: &
 
 /// Replaces networks and interfaces by addresses. A missing address gets a placeholder.
 fn find_addresses(document: &mut SettingsDocument, found: &mut Found, search: &AddressSearch) -> Result<(), SettingsFileError> {
-    match search.run(found) {
+    let is_behind_nat = document.peek("behind_nat", SettingValue::boolean) == Some(true);
+    let has_regions = document.peek("regions", SettingValue::texts).is_some_and(|regions| !regions.is_empty());
+    let mut result = search.run(found);
+    // A host of a ship keeps its address while its network is down. It cannot tell the others of a change before the link returns.
+    if is_behind_nat && document.peek("site", read_site).flatten().is_some() {
+        result = result.or_else(|problem| search.last_result(found).ok_or(problem));
+    }
+    match result {
         Ok(result) => {
             let mut origins = Vec::from_iter(document.origin_of("addresses").filter(|_| !search.choices.is_empty()));
             origins.extend(result.origins);
@@ -190,7 +202,7 @@ fn find_addresses(document: &mut SettingsDocument, found: &mut Found, search: &A
             Ok(())
         }
         // A host behind NAT must start even if its network is down.
-        Err(_) if search.choices.is_empty() && document.peek("behind_nat", SettingValue::boolean) == Some(true) => Ok(()),
+        Err(_) if search.choices.is_empty() && is_behind_nat && !has_regions => Ok(()),
         Err(problem) => {
             let error = document.error_about("addresses", problem);
             document.set(Path::new("not found"), &Assignment::list("addresses", [search.listen]));

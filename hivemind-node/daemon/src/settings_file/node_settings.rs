@@ -12,6 +12,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 use hivemind_core::wire::command::MAX_RESTART_GRACE;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::{DEFAULT_PORT, Seed, SeedError};
 use hivemind_services::syslog::{SyslogServer, SyslogSource, SyslogTable, parse_list};
 use http::uri::Authority;
@@ -42,7 +43,7 @@ pub struct NodeSettings {
     pub listen: SocketAddr,
     /// The addresses that other nodes connect to, best first. Empty: `listen`.
     pub addresses: Vec<SocketAddr>,
-    /// Whether other nodes cannot connect to this one.
+    /// Whether nodes outside its site cannot connect to this one.
     pub behind_nat: bool,
     /// Whether the node may become a voter.
     pub voter: bool,
@@ -184,13 +185,17 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
     let regions = document.get("regions", read_regions);
     let restart_grace = document.get("restart_grace", |value| value.duration(Duration::ZERO..=MAX_RESTART_GRACE));
     let min_free_space = document.get("min_free_space", |value| value.size(1 << 20, MAX_MIN_FREE_SPACE));
+    let site = document.get("site", read_site);
     let behind_nat = document.get("behind_nat", SettingValue::boolean);
     if behind_nat == Some(true) {
         if voter == Some(true) {
             document.reject("voter", "a host behind NAT cannot vote, because the other voters cannot connect to it; set `voter = false`");
         }
-        if regions.as_ref().is_some_and(|regions| !regions.is_empty()) {
-            document.reject("regions", "a host behind NAT cannot vote in a region, but it can use all regions; set `regions = []`");
+        if site == Some(None) && regions.as_ref().is_some_and(|regions| !regions.is_empty()) {
+            document.reject(
+                "regions",
+                "a host behind NAT can use all regions, but votes in one only with other hosts of its site; set `site`, or `regions = []`",
+            );
         }
     } else if let (Some(listen), Some(addresses)) = (listen, &addresses)
         && listen.ip().is_unspecified()
@@ -262,6 +267,14 @@ pub(super) fn read_address_choices(value: &SettingValue) -> Result<Vec<AddressCh
 /// A list of addresses. `effective.rs` has replaced networks and interfaces.
 fn read_addresses(value: &SettingValue) -> Result<Vec<SocketAddr>, String> {
     read_address_choices(value).and_then(|_| value.addresses(DEFAULT_PORT))
+}
+
+/// The name of a site, or an empty text for none.
+pub(super) fn read_site(value: &SettingValue) -> Result<Option<SiteName>, String> {
+    match value.text("\"oslo\"")? {
+        "" => Ok(None),
+        text => SiteName::new(text).map(Some).map_err(|error| error.to_string()),
+    }
 }
 
 /// A list of names of regions.

@@ -60,9 +60,14 @@ fn node_settings() -> Vec<Setting> {
             "Addresses where other nodes reach this node, best first. A network or an interface stands for this machine's address in it: [\"10.0.0.0/8\"], [\"eth1\"]. Empty: that of `listen`, or the one on the way to the cluster.",
         ),
         Setting::new(
+            "site",
+            "",
+            "The data centre, zone or ship of this host, such as \"oslo\". The hosts of a site have a fast network between them. Empty: none.",
+        ),
+        Setting::new(
             "behind_nat",
             false,
-            "Whether other nodes cannot connect to this node. It then opens all connections itself, needs no `addresses`, and cannot vote.",
+            "Whether nodes outside its `site` cannot connect to this node. It then opens these connections itself, needs no `addresses`, and cannot be a `voter`.",
         ),
         Setting::new("voter", false, "Whether this node may become a voter. The cluster keeps three voters."),
         Setting::new(

@@ -34,6 +34,14 @@ fn a_host_behind_nat_needs_no_address_and_cannot_vote() {
 }
 
 #[test]
+fn a_host_of_a_ship_can_take_part_in_a_region_but_cannot_vote() {
+    let base = "name = \"ship1\"\nbehind_nat = true\nregions = [\"aurora\"]\n";
+    assert!(NodeSettings::parse(&format!("{base}site = \"aurora\"\n")).is_ok());
+    assert_eq!(invalid_keys(&format!("{base}site = \"aurora\"\nvoter = true\n")), [(5, "voter".to_owned())]);
+    assert_eq!(invalid_keys(&format!("{base}site = \"MS Aurora\"\n")), [(4, "site".to_owned())]);
+}
+
+#[test]
 fn an_unknown_setting_is_an_error_that_suggests_the_nearest_one() {
     let errors = parse_errors("name = \"eu1\"\nlisten = \"127.0.0.1\"\nvotre = true\n\n[http]\nannonymous = \"read\"\n[rolls.host]\n");
     assert_eq!(errors.len(), 3, "{errors:?}");

@@ -1,10 +1,14 @@
 //! Chooses the addresses that other nodes connect to.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 
 use hivemind_net::source_address;
 
 use crate::seeds::Seed;
+
+/// The file in the data folder of an embedded node on a ship, with the address from which it last reached the cluster.
+const ADDRESS_FILE: &str = "address";
 
 /// Addresses to advertise. Port 0 stands for the port that the node listens on.
 #[derive(Default)]
@@ -26,6 +30,19 @@ pub fn advertised_addresses(configured: Vec<SocketAddr>, listen: SocketAddr, see
     }
     let seeds = seeds.iter().filter_map(Seed::address);
     let ip = if listen.ip().is_unspecified() { own_address(seeds.filter(|seed| seed.is_ipv4() || listen.is_ipv6()))? } else { listen.ip() };
+    Some(AdvertisedAddresses(vec![SocketAddr::new(ip, 0)]))
+}
+
+/// Stores the address that the routes of a ship's host gave. Returns the stored one while the link and its route are gone.
+pub(super) fn kept_aboard(routed: Option<AdvertisedAddresses>, folder: &Path) -> Option<AdvertisedAddresses> {
+    let path = folder.join(ADDRESS_FILE);
+    let stored: Option<IpAddr> = hivemind_atomic_file::read_text(&path).ok().and_then(|text| text.trim().parse().ok());
+    let ip = routed.and_then(|routed| routed.0.first().map(SocketAddr::ip)).or(stored)?;
+    if stored != Some(ip)
+        && let Err(error) = hivemind_atomic_file::replace(&path, format!("{ip}\n").as_bytes())
+    {
+        tracing::warn!("cannot store the address of this host for a start without its link: {error}");
+    }
     Some(AdvertisedAddresses(vec![SocketAddr::new(ip, 0)]))
 }
 

@@ -9,13 +9,14 @@ use hivemind_core::error::NameError;
 use hivemind_core::groups::InstalledGroup;
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::keys::Keys;
-use hivemind_core::machine::{ClusterBootstrap, Startup};
+use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
 use hivemind_core::regions::Region;
 use hivemind_core::role::{InstalledRole, Role};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::site::{Location, SiteName};
 use hivemind_net::is_local_address;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
@@ -25,7 +26,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use tokio::runtime::Handle;
 
 use super::Node;
-use super::advertised_address::{AdvertisedAddresses, advertised_addresses};
+use super::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_aboard};
 use super::error::NodeStartError;
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity,
@@ -49,7 +50,7 @@ use crate::seeds::{DEFAULT_PORT, Seed};
 /// | what the node publishes | [`offers`](Self::offers), [`publishes`](Self::publishes) |
 /// | what it does with the data of others | [`role`](Self::role) |
 /// | what others may run on it | [`commands`](Self::commands) |
-/// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
+/// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`site`](Self::site), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region) |
 /// | tuning | [`settings`](Self::settings) |
 ///
@@ -61,6 +62,7 @@ pub struct NodeBuilder {
     identity: IdentitySource,
     listen: SocketAddr,
     advertise: Vec<SocketAddr>,
+    site: Option<SiteName>,
     is_behind_nat: bool,
     bootstrap: bool,
     seeds: Vec<Seed>,
@@ -106,6 +108,7 @@ impl NodeBuilder {
             identity: IdentitySource::DataFolder(FirstCertificate::None),
             listen: (Ipv6Addr::UNSPECIFIED, DEFAULT_PORT).into(),
             advertise: Vec::new(),
+            site: None,
             is_behind_nat: false,
             bootstrap: false,
             seeds: Vec::new(),
@@ -190,8 +193,15 @@ impl NodeBuilder {
         self
     }
 
-    /// Whether other nodes cannot connect to this one. It then opens all connections itself, and cannot vote or take part in a region. Only
-    /// its roles use the [advertised](Self::advertise) addresses. Default: no.
+    /// The site of the node: the data centre, zone or ship whose hosts have a fast network between them. Default: none.
+    pub fn site(mut self, site: impl Into<Option<SiteName>>) -> Self {
+        self.site = site.into();
+        self
+    }
+
+    /// Whether nodes outside its [site](Self::site) cannot connect to this one. It then opens these connections itself, and cannot be a
+    /// [voter](Self::voter). Without a site, it cannot take part in a region either, and only its roles use the
+    /// [advertised](Self::advertise) addresses. Default: no.
     pub fn behind_nat(mut self, is_behind_nat: bool) -> Self {
         self.is_behind_nat = is_behind_nat;
         self
@@ -306,6 +316,13 @@ impl NodeBuilder {
     pub async fn start(mut self) -> Result<Node, NodeStartError> {
         let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
         let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
+        if let Some(site) = self.site {
+            self.settings.set_location(Some(&Location::new(site, self.is_behind_nat)));
+        }
+        let is_aboard = self.settings.location().is_some_and(|location| location.is_behind_nat);
+        if is_aboard && self.voter {
+            return Err(StartError::VoterBehindNat.into());
+        }
         let offered = OfferedServices::new(self.offers, &self.publishes)?;
         let chooses_addresses = self.publishes.contains(&HostSection::kind());
         if let Some(publisher) = Publisher::new(self.publishes, offered.as_ref()) {
@@ -328,11 +345,17 @@ impl NodeBuilder {
             }
         }
 
+        let depends_on_route = self.advertise.is_empty() && self.listen.ip().is_unspecified();
+        let mut advertised = advertised_addresses(self.advertise, self.listen, &seeds);
+        if let Some(folder) = folder.as_ref().filter(|_| is_aboard && depends_on_route) {
+            advertised = kept_aboard(advertised, folder);
+        }
         // A host behind NAT must start even if its network is down.
-        let advertised = advertised_addresses(self.advertise, self.listen, &seeds)
-            .or_else(|| self.is_behind_nat.then(AdvertisedAddresses::default))
+        let advertised = advertised
+            .or_else(|| (self.is_behind_nat || is_aboard).then(AdvertisedAddresses::default))
             .ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
-        let transport_settings = TransportSettings { features: self.settings.features.clone(), ..self.transport_settings };
+        let features = self.settings.features.iter().filter(|feature| !feature.declares_location()).cloned().collect();
+        let transport_settings = TransportSettings { features, ..self.transport_settings };
         let (transport, incoming) = {
             let _entered = self.protocol_runtime.as_ref().map(Handle::enter);
             Transport::bind(self.listen, &identity, transport_settings)?
@@ -353,7 +376,7 @@ impl NodeBuilder {
         let reads_services = specs.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()));
         let startup = Startup {
             name: name.clone(),
-            addresses: if self.is_behind_nat { Vec::new() } else { addresses.clone() },
+            addresses: if self.is_behind_nat && !is_aboard { Vec::new() } else { addresses.clone() },
             roles: self.roles,
             groups: self.groups,
             voter_eligible: self.voter,

@@ -63,7 +63,8 @@ async fn features(request: &RequestContext) -> Result<Response, ApiError> {
 
 /// The features that this node or another member supports, or that are enabled.
 fn known_features(view: &View) -> BTreeSet<FeatureName> {
-    let supported = view.cluster_state.members().values().flat_map(|member| member.features.iter().cloned());
+    let supported =
+        view.cluster_state.members().values().flat_map(|member| &member.features).filter(|name| !name.declares_location()).cloned();
     view.cluster_state.features().iter().cloned().chain(feature::known()).chain(supported).collect()
 }
 

@@ -160,7 +160,7 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
             member: names.member_ref(member.node),
             roles: member.roles.iter().map(|role| role.name.to_string()).collect(),
             voter_eligible: member.voter_eligible,
-            features: member.features.iter().map(ToString::to_string).collect(),
+            features: member.features.iter().filter(|name| !name.declares_location()).map(ToString::to_string).collect(),
         },
         event::Event::GrantsChanged { node, grants } => Event::GrantsChanged { member: names.member_ref(*node), grants: grants.names() },
         event::Event::DrainChanged { node, is_drained: true, reason } => {
