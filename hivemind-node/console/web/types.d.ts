@@ -39,6 +39,9 @@ interface Member {
   voting_status: string;
   grants: string[];
   neighborhood?: number;
+  behind_nat: boolean;
+  site?: string;
+  cut_off?: boolean;
 }
 interface Host {
   name: string;

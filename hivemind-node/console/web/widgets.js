@@ -10,13 +10,13 @@ export const SIGNS = { good: "✓", warn: "!", bad: "✕", off: "–" };
 /** @type {[Tone, string][]} */
 const STATES = [
   ["good", "up passing current done healthy active"],
-  ["warn", "restarting warning behind degraded running taken parked"],
+  ["warn", "cut_off restarting warning behind degraded running taken parked"],
   ["bad", "unreachable failed failing down missing no_answer refused expired interrupted err crit alert emerg"],
 ];
 const TONES = new Map(STATES.flatMap(([tone, states]) => states.split(" ").map((state) => [state, tone])));
 
 /** @param {string} state */
-export const toneOf = (state) => TONES.get(state) ?? "off";
+export const toneOf = (state) => TONES.get(state.replace(" ", "_")) ?? "off";
 
 /** Sorts the worst states first. @param {string} state */
 export const rankOf = (state) => ["bad", "warn", "off", "good"].indexOf(toneOf(state));

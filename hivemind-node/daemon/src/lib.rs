@@ -20,6 +20,7 @@ mod sd_notify;
 pub mod settings_file;
 mod settings_reload;
 mod signals;
+mod site_notices;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -43,6 +44,7 @@ use protocol_runtime::ProtocolRuntime;
 pub use roles::ROLES;
 pub use sd_notify::ServiceNotifier;
 use signals::{SignalRequest, Signals, StopSignal};
+pub use site_notices::UnknownSite;
 
 use crate::legacy::serves_former_names;
 use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
@@ -164,11 +166,13 @@ async fn run_node(
     let http = listener.with_daemon(requests).serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
     let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, node.handle());
+    let site_notices = site_notices::log(node.handle(), prepared.site.clone());
     let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
     let mut has_moved = false;
     let end = tokio::select! {
         signal = daemon.handle_signals(signals, &mut requested, node.handle()) => Ok(signal),
         reason = node.handle().stopped() => Err(reason),
+        never = site_notices => match never {},
         // No restart is announced, because the cluster would keep the old address in its answers meanwhile.
         () = address_change => {
             has_moved = true;

@@ -68,7 +68,7 @@ fn the_reference_of_metrics_is_up_to_date() {
     // The DNS server then copies the table of the registry.
     host.hivemind(&["app", "set", "shop", "{}"]).success();
     let web = Host::new();
-    web.join(&[&host.create_token(&[])], "web1").success();
+    web.join(&[&host.create_token(&[]), "--site", "oslo"], "web1").success();
     let web_daemon = web.start_daemon();
     web.hivemind(&["service", "create", "web", "--port", "80"]).success();
     host.poll(&["services"], |list: &Value| list["services"][0]["name"] == "web");
@@ -103,6 +103,7 @@ fn host_with_https_and_roles() -> Host {
     let mut settings = vec![
         format!("http.certificate={}", host.path("own.pem").display()),
         format!("dns_processor.listen=127.0.0.1:{}", free_port()),
+        "site=oslo".to_owned(),
         "nginx.direct=true".to_owned(),
     ];
     // The role has its metrics without nginx, and must not touch the nginx of this machine.

@@ -3,17 +3,19 @@
 use serde::{Deserialize, Serialize};
 
 use super::events::Event;
+use super::located::Located;
 use super::members::{Member, MemberRef};
 use super::problems::MemberProblem;
 
 /// What this node knows about a member or former member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct MemberHistory {
+#[schemars(rename = "MemberHistory")]
+pub struct HistoryOf<M, Entry> {
     /// The name of the member.
     pub name: String,
     /// The current member with this name, if there is one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub member: Option<Member>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub member: Option<M>,
     /// The name of the node that recorded this history and answers the request.
     pub observed_by: String,
     /// Whether that node is the leader. Only the leader receives the failure reports of other members.
@@ -29,8 +31,14 @@ pub struct MemberHistory {
     /// The number of older entries that were discarded.
     pub discarded: u64,
     /// The entries, oldest first.
-    pub entries: Vec<HistoryEntry>,
+    pub entries: Vec<Entry>,
 }
+
+/// A history without sites.
+pub type MemberHistory = HistoryOf<Member, HistoryEntry>;
+
+/// A history in which the member and its events have the site.
+pub type LocatedHistory = HistoryOf<Located<Member>, Located<HistoryEntry>>;
 
 /// An entry in the history of a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

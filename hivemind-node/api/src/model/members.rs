@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::located::Located;
+
 /// A reference to a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MemberRef {
@@ -26,7 +28,7 @@ pub struct Member {
     /// The addresses where it listens for other nodes, best first.
     #[schemars(with = "Vec<String>")]
     pub addresses: Vec<SocketAddr>,
-    /// Whether other nodes cannot connect to it. It then has no addresses, and cannot vote.
+    /// Whether nodes outside its site cannot connect to it. It then cannot vote, and has addresses only if it has a site.
     #[serde(default)]
     pub behind_nat: bool,
     /// The names of its roles.
@@ -84,9 +86,10 @@ pub enum VotingStatus {
 
 /// Members, sorted by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Members {
+#[schemars(rename = "Members")]
+pub struct MemberPage<M> {
     /// The members of this page.
-    pub members: Vec<Member>,
+    pub members: Vec<M>,
     /// The number of members in the cluster, including those whose details this node does not have.
     pub total: u64,
     /// Whether this node has the details of all members. Voters and subscribers do.
@@ -95,6 +98,12 @@ pub struct Members {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
+
+/// A page of members without their sites.
+pub type Members = MemberPage<Member>;
+
+/// A page of members with their sites.
+pub type LocatedMembers = MemberPage<Located<Member>>;
 
 /// The hosts that the cluster has removed as failed, and that have not returned and were not evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -137,12 +146,12 @@ pub struct DownHost {
     pub failure: FailedHost,
     /// Its last addresses and roles. Missing if it failed before the feature `hosts-2` was enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub member: Option<Member>,
+    pub member: Option<Located<Member>>,
 }
 
 impl DownHost {
     /// The host with these fields.
-    pub fn new(failure: FailedHost, member: Option<Member>) -> Self {
+    pub fn new(failure: FailedHost, member: Option<Located<Member>>) -> Self {
         DownHost { failure, member }
     }
 }

@@ -18,6 +18,7 @@ mod features;
 mod grants;
 mod host_services;
 mod integer;
+mod located;
 mod member_history;
 mod members;
 mod problems;
@@ -64,10 +65,11 @@ pub use host_services::{
     DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus, ServiceBody, ServiceChangeResult,
     ServiceCheck, ServiceRegistration,
 };
-pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
+pub use located::Located;
+pub use member_history::{HistoryEntry, HistoryEntryKind, HistoryOf, LocatedHistory, MemberHistory};
 pub use members::{
-    DownHost, DownHosts, FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter,
-    VoterOverride, Voters, VotingStatus,
+    DownHost, DownHosts, FailedHost, FailedHosts, LocatedMembers, Member, MemberPage, MemberRef, MemberState, Members, Neighborhood,
+    Neighborhoods, Voter, VoterOverride, Voters, VotingStatus,
 };
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;

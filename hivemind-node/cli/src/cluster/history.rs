@@ -1,6 +1,8 @@
 //! `hivemind history`: what happened to a member.
 
-use hivemind_api::model::{Event, HistoryEntry, HistoryEntryKind, LeaveReason, MemberHistory, MemberProblem, MemberState, VotingStatus};
+use hivemind_api::model::{
+    Event, HistoryEntry, HistoryEntryKind, LeaveReason, Located, LocatedHistory, MemberProblem, MemberState, VotingStatus,
+};
 use hivemind_core::ids::NodeId;
 
 use super::credentials::describe;
@@ -15,7 +17,7 @@ pub(crate) async fn history(client: &ApiClient, name: &str, printer: &Printer) -
     if name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'.') {
         return Err(CliError::Usage(format!("{name:?} is not a member name or id; `hivemind members` lists both")));
     }
-    let history: MemberHistory = client.get(&format!("/api/v1/members/{name}/history")).await?;
+    let history: LocatedHistory = client.get(&format!("/api/v1/members/{name}/history")).await?;
     printer.data(&history, |history| {
         let lines = history.entries.iter().map(|entry| format_entry(entry) + "\n");
         let problems = history.problems.iter().map(|MemberProblem { member, problem }| {
@@ -28,7 +30,7 @@ pub(crate) async fn history(client: &ApiClient, name: &str, printer: &Printer) -
 }
 
 /// Prints where the history comes from, and where to find more.
-fn print_notes(history: &MemberHistory, printer: &Printer) {
+fn print_notes(history: &LocatedHistory, printer: &Printer) {
     if history.discarded > 0 {
         printer.note(&format!("{} older entries were deleted", history.discarded));
     }
@@ -37,7 +39,7 @@ fn print_notes(history: &MemberHistory, printer: &Printer) {
         history.observed_by,
         format_time(Some(history.observed_since_ms))
     ));
-    let is_unreachable = history.member.as_ref().is_some_and(|member| member.state == MemberState::Unreachable);
+    let is_unreachable = history.member.as_ref().is_some_and(|member| member.item.state == MemberState::Unreachable);
     match &history.leader {
         _ if history.is_leader || !is_unreachable => {}
         Some(leader) => {
@@ -47,10 +49,13 @@ fn print_notes(history: &MemberHistory, printer: &Printer) {
     }
 }
 
-fn format_current_state(history: &MemberHistory) -> String {
-    let Some(member) = &history.member else { return format!("{:<20} {:<10}  {} is not a member", "now", "", history.name) };
+fn format_current_state(history: &LocatedHistory) -> String {
+    let Some(Located { item: member, site, cut_off, .. }) = &history.member else {
+        return format!("{:<20} {:<10}  {} is not a member", "now", "", history.name);
+    };
     let state = match member.state {
         MemberState::Reachable => "reachable".to_owned(),
+        MemberState::Unreachable if *cut_off => "cut off".to_owned(),
         MemberState::Unreachable => "unreachable".to_owned(),
         MemberState::Unknown => "not known yet whether it is reachable".to_owned(),
         MemberState::Restarting => format!("restarting, expected back by {}", format_time(member.restarting_until_ms)),
@@ -58,17 +63,32 @@ fn format_current_state(history: &MemberHistory) -> String {
     let grants = describe(None, &member.grants);
     let reason = member.drain_reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
     let drained = if member.drained { format!(", and drained{reason}: clients do not get its services") } else { String::new() };
-    format!("{:<20} {:<10}  {} is member {}: {state}{drained}; it has {grants}", "now", "", history.name, member.id)
+    format!(
+        "{:<20} {:<10}  {} is member {}{}: {state}{drained}; it has {grants}",
+        "now",
+        "",
+        history.name,
+        member.id,
+        site_note(site.as_deref())
+    )
 }
 
-fn format_entry(entry: &HistoryEntry) -> String {
-    let (position, text) = match &entry.kind {
+fn site_note(site: Option<&str>) -> String {
+    site.map(|site| format!(" (site {site})")).unwrap_or_default()
+}
+
+fn format_entry(entry: &Located<HistoryEntry>) -> String {
+    let (position, text) = match &entry.item.kind {
+        HistoryEntryKind::Committed { position, .. } if entry.cut_off => (position.clone(), "is cut off from the voters".to_owned()),
+        HistoryEntryKind::Committed { position, event: Event::Restarted { .. } } if entry.site.is_some() => {
+            (position.clone(), "is back after a restart or a lost link".to_owned())
+        }
         HistoryEntryKind::Committed { position, event } => (position.clone(), format_event(event)),
         HistoryEntryKind::Unreachable => (String::new(), "this node lost contact with it".to_owned()),
         HistoryEntryKind::Reachable => (String::new(), "this node no longer counts it as unreachable".to_owned()),
         HistoryEntryKind::FailureReported { reporter } => (String::new(), format!("{} reported it as unreachable", member_name(reporter))),
     };
-    format!("{:<20} {position:<10}  {text}", format_time(entry.at_ms))
+    format!("{:<20} {position:<10}  {text}{}", format_time(entry.item.at_ms), site_note(entry.site.as_deref()))
 }
 
 fn format_event(event: &Event) -> String {
@@ -131,9 +151,9 @@ mod tests {
         let event = Event::Left { member: member("1.7", "web1"), reason: LeaveReason::Failed, reporters };
         let entry =
             HistoryEntry { at_ms: Some(1_795_259_806_123), kind: HistoryEntryKind::Committed { position: "1.1-41".to_owned(), event } };
-        let line = format_entry(&entry);
+        let line = format_entry(&Located::new(entry, None, false));
         assert!(line.starts_with("2026-11-21T11:16:46Z 1.1-41      removed") && line.ends_with("eu1, eu3"), "{line}");
         let without_time = HistoryEntry { at_ms: None, kind: HistoryEntryKind::Reachable };
-        assert_eq!(format_entry(&without_time).find("this"), line.find("removed"), "the texts are aligned");
+        assert_eq!(format_entry(&Located::new(without_time, None, false)).find("this"), line.find("removed"), "the texts are aligned");
     }
 }

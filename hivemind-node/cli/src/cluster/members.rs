@@ -5,22 +5,25 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, MaybeEphemeral, Member,
-    MemberRef, MemberState, Members, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, Located, LocatedMembers,
+    MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status,
+    VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::site::SiteName;
+use hivemind_daemon::UnknownSite;
 use serde::Serialize;
 use tokio::time::sleep;
 
 use super::credentials::{GrantChanges, describe, note_unconfirmed};
 use super::host_versions::HostVersions;
 use super::id_prefix::short_id;
-use super::role_list::{EPHEMERAL, REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
+use super::role_list::{EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions};
 use super::tokens::{ephemeral_cell, unknown_role_warnings};
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_failed, fetch_members};
+use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::input::confirm_at_terminal;
@@ -83,6 +86,9 @@ pub struct ListArgs {
     /// With --json, add the list `failed`. The table always has these hosts
     #[arg(long)]
     pub failed: bool,
+    /// List only the hosts of this site
+    #[arg(long, value_name = "NAME", value_parser = SiteName::new)]
+    pub site: Option<SiteName>,
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &MemberSubcommand, printer: &Printer) -> Result<(), CliError> {
@@ -124,7 +130,7 @@ fn drained(is_drained: bool, reason: Option<&str>) -> String {
 #[derive(Serialize)]
 struct Hosts {
     #[serde(flatten)]
-    members: Members,
+    members: LocatedMembers,
     /// With `--all`: the admitted hosts that are not members.
     #[serde(skip_serializing_if = "Option::is_none")]
     absent: Option<Vec<AdmittedHost>>,
@@ -136,26 +142,39 @@ struct Hosts {
     failed: Option<Vec<DownHost>>,
 }
 
-const HEADERS: [&str; 11] =
-    ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN", EPHEMERAL];
+const HEADERS: [&str; 12] =
+    ["NAME", "ID", "STATE", SITE, "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "VERSION", "LAST SEEN", EPHEMERAL];
 
-fn member_row(member: &Member, printer: &Printer) -> Vec<String> {
+fn member_row(located: &Located<Member>, printer: &Printer) -> Vec<String> {
+    let member = &located.item;
+    let state = if located.cut_off { printer.cut_off_state() } else { printer.state(member.state) };
     let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
     vec![
         member.name.clone(),
         member.id.clone(),
-        printer.state(member.state) + &drained(member.drained, member.drain_reason.as_deref()),
+        state + &drained(member.drained, member.drain_reason.as_deref()),
+        located.site.clone().unwrap_or_default(),
         voting_status_name(member.voting_status).to_owned(),
         roles_in(&member.roles),
         regions_in(&member.roles),
         member.grants.join(", "),
-        if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(",") },
+        if member.behind_nat { format!("{} behind NAT", addresses.join(",")).trim_start().to_owned() } else { addresses.join(",") },
     ]
 }
 
 /// The row of a host that is not a member.
 fn other_row(name: &str, state: String, roles: &[String]) -> Vec<String> {
-    vec![name.to_owned(), "-".to_owned(), state, "none".to_owned(), roles_in(roles), regions_in(roles), String::new(), String::new()]
+    vec![
+        name.to_owned(),
+        "-".to_owned(),
+        state,
+        String::new(),
+        "none".to_owned(),
+        roles_in(roles),
+        regions_in(roles),
+        String::new(),
+        String::new(),
+    ]
 }
 
 /// The row of a host that has failed. `admitted` is its row in the list of all hosts.
@@ -164,7 +183,7 @@ fn failed_row(host: &DownHost, admitted: Option<Vec<String>>, printer: &Printer)
     let mut row = last.or(admitted).unwrap_or_else(|| other_row(&host.failure.name, String::new(), &[]));
     row[1] = "-".to_owned();
     row[2] = printer.failed_state(&format_time(Some(host.failure.failed_ms)));
-    row[2].extend(host.member.as_ref().map(|member| drained(member.drained, member.drain_reason.as_deref())));
+    row[2].extend(host.member.as_ref().map(|member| drained(member.item.drained, member.item.drain_reason.as_deref())));
     row
 }
 
@@ -172,9 +191,9 @@ async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<
     let version = HostVersions::fetch(client, printer).await.of(name.as_str());
     let table = |mut row: Vec<String>| {
         row.push(version);
-        table_with_regions(&HEADERS[..9], vec![row])
+        table_with_regions(&HEADERS[..10], vec![row])
     };
-    let error = match client.get::<Member>(&format!("/api/v1/members/{name}")).await {
+    let error = match client.get::<Located<Member>>(&format!("/api/v1/members/{name}")).await {
         Ok(member) => return printer.data(&member, |member| table(member_row(member, printer))),
         Err(error) => error,
     };
@@ -189,9 +208,19 @@ async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<
 }
 
 pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
-    let members = fetch_members(client).await?;
-    let failed = if args.failed || !printer.json { Some(fetch_failed(client).await?) } else { None };
-    let admitted = if args.all { Some(fetch_all::<AdmittedHostDetails>(client, "/api/v1/admitted").await?.hosts) } else { None };
+    let mut members: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
+    let shows_failed = args.failed || !printer.json;
+    let mut failed = if shows_failed || args.site.is_some() { fetch_failed(client).await? } else { Vec::new() };
+    let mut admitted = if args.all { Some(fetch_all::<AdmittedHostDetails>(client, "/api/v1/admitted").await?.hosts) } else { None };
+    if let Some(site) = &args.site {
+        let names = names_in(site, &members, &failed)?;
+        members.members.retain(|member| names.contains(&member.item.name));
+        failed.retain(|host| names.contains(&host.failure.name));
+        if let Some(admitted) = &mut admitted {
+            admitted.retain(|host| names.contains(&host.item.name));
+        }
+    }
+    let failed = shows_failed.then_some(failed);
     let ephemeral = admitted.as_ref().map(|hosts| hosts.iter().filter(|host| host.ephemeral).cloned().collect());
     let admitted: Option<Vec<AdmittedHost>> = admitted.map(|hosts| hosts.into_iter().map(|host| host.item).collect());
     let last_seen: BTreeMap<String, u64> = admitted.iter().flatten().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
@@ -204,14 +233,14 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
             let admitted = rows.remove(&host.failure.name);
             rows.insert(&host.failure.name, failed_row(host, admitted, printer));
         }
-        rows.extend(hosts.members.members.iter().map(|member| (&member.name, member_row(member, printer))));
+        rows.extend(hosts.members.members.iter().map(|member| (&member.item.name, member_row(member, printer))));
         for (name, row) in &mut rows {
             row.push(versions.of(name));
         }
         if !args.all {
-            return table_with_regions(&HEADERS[..9], rows.into_values().collect());
+            return table_with_regions(&HEADERS[..10], rows.into_values().collect());
         }
-        let reachable = hosts.members.members.iter().filter(|member| member.state == MemberState::Reachable);
+        let reachable = hosts.members.members.iter().map(|member| &member.item).filter(|member| member.state == MemberState::Reachable);
         let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
         let ephemeral: BTreeMap<&String, String> =
             hosts.ephemeral.iter().flatten().map(|host| (&host.item.name, ephemeral_cell(host))).collect();
@@ -230,6 +259,15 @@ pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer)
         printer.note("this node may not know all members, and no voter has answered it");
     }
     Ok(())
+}
+
+/// The names of the hosts of a site, which must have some.
+fn names_in(site: &SiteName, members: &LocatedMembers, failed: &[DownHost]) -> Result<BTreeSet<String>, CliError> {
+    let hosts = members.members.iter().chain(failed.iter().filter_map(|host| host.member.as_ref()));
+    if let Some(others) = UnknownSite::among(site.as_str(), hosts.clone().filter_map(|host| host.site.as_deref())) {
+        return Err(CliError::Refused(format!("no host of the site {site} is known; {others}")));
+    }
+    Ok(hosts.filter(|host| host.site.as_deref() == Some(site.as_str())).map(|host| host.item.name.clone()).collect())
 }
 
 /// The name in the arguments, or that of the node which receives the request.

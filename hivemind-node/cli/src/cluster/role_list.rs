@@ -8,6 +8,8 @@ use hivemind_core::wire::region::RegionName;
 pub(crate) const REGIONS: &str = "REGIONS";
 /// The heading of the column that shows ephemeral tokens and hosts.
 pub(crate) const EPHEMERAL: &str = "EPHEMERAL";
+/// The heading of the column that shows sites.
+pub(crate) const SITE: &str = "SITE";
 
 /// The region in which the nodes with this role take part.
 pub(crate) fn region_of(role: &str) -> Option<String> {
@@ -36,10 +38,10 @@ pub(crate) fn describe_roles(list: &[String]) -> String {
     if regions.is_empty() { roles } else { format!("{roles} and {}", named("region", regions)) }
 }
 
-/// A table without its columns [`REGIONS`] and [`EPHEMERAL`] if they are empty, as in most clusters.
+/// A table without its columns [`REGIONS`], [`SITE`] and [`EPHEMERAL`] if they are empty, as in most clusters.
 pub(crate) fn table_with_regions(headers: &[&str], mut rows: Vec<Vec<String>>) -> String {
     let mut headers = headers.to_vec();
-    for optional in [REGIONS, EPHEMERAL] {
+    for optional in [REGIONS, SITE, EPHEMERAL] {
         if let Some(column) = headers.iter().position(|header| *header == optional).filter(|at| rows.iter().all(|row| row[*at].is_empty()))
         {
             headers.remove(column);

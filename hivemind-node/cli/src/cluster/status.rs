@@ -1,6 +1,6 @@
 //! `hivemind status`.
 
-use hivemind_api::model::{Certificate, Role, Status, VotingStatus};
+use hivemind_api::model::{Certificate, Located, Role, Status, VotingStatus};
 use serde::Serialize;
 
 use super::members::{member_name, voting_status_name};
@@ -14,15 +14,18 @@ use crate::terminal::printer::Printer;
 #[derive(Serialize)]
 struct NodeReport {
     #[serde(flatten)]
-    status: Status,
+    status: Located<Status>,
     /// The problems of this node that other members report.
     reported_by_others: Vec<String>,
 }
 
 pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let status: Status = client.get("/api/v1/status").await?;
-    let reported_by_others = problems::reported_by_others(client, &status).await;
+    let status: Located<Status> = client.get("/api/v1/status").await?;
+    let reported_by_others = problems::reported_by_others(client, &status.item).await;
     printer.data(&NodeReport { status, reported_by_others }, |NodeReport { status, reported_by_others: others }| {
+        let link = if status.cut_off { ", cut off from a majority of the voters" } else { "" };
+        let site = status.site.as_ref().map(|site| ("site", format!("{site}{link}")));
+        let status = &status.item;
         let phase = serde_json::to_value(status.phase).ok().and_then(|phase| phase.as_str().map(str::to_owned)).unwrap_or_default();
         let lines = [
             ("name", status.name.clone()),
@@ -52,6 +55,7 @@ pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
         let problems = status.problems.iter().map(|problem| &problem.message).chain(others).map(|message| ("problem", message.clone()));
         lines
             .into_iter()
+            .chain(site)
             .chain(regions)
             .chain(copies)
             .chain(problems)

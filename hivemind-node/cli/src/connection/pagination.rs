@@ -1,8 +1,8 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHostDetails, AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage, ListedInstance, Members, ServicePage,
-    Services, SessionList,
+    AdmittedHostDetails, AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage, ListedInstance, LocatedMembers, Members,
+    ServicePage, Services, SessionList,
 };
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
@@ -39,6 +39,7 @@ macro_rules! paged {
 paged!(
     AdmittedHostDetails.hosts & complete,
     AdmittedHosts.hosts & complete,
+    LocatedMembers.members & complete,
     Members.members & complete,
     Configs.configs & complete,
     Services.services & complete,

@@ -9,3 +9,4 @@ pub(crate) mod join;
 pub(crate) mod new_node;
 pub(crate) mod node_options;
 pub(crate) mod settings;
+mod site_check;

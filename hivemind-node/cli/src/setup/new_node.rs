@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::installed_service::InstalledService;
 use super::node_options::{Draft, NewNodeArgs, NewNodeOptions, absolute};
+use super::site_check::check_site;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::stop_signals;
@@ -170,6 +171,10 @@ impl NewNode {
             Some(service) => {
                 if service.start(printer)? && timeout(START_TIMEOUT, self.wait_for_daemon()).await.is_err() {
                     printer.note("the daemon is not ready yet; `hivemind doctor` says why");
+                } else if self.site().is_some()
+                    && let Some(check) = check_site(self.settings()).await
+                {
+                    printer.note(&check.message);
                 }
                 Ok(())
             }

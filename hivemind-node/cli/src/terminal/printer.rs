@@ -112,6 +112,11 @@ impl Printer {
         self.colored(name, color)
     }
 
+    /// The state of a member that may work in its site, but has no contact with the voters.
+    pub(crate) fn cut_off_state(&self) -> String {
+        self.colored("cut off", "33")
+    }
+
     /// The state of a host that was removed as failed at this time.
     pub(crate) fn failed_state(&self, time: &str) -> String {
         format!("{} at {time}", self.colored("failed", "31"))

@@ -7,7 +7,7 @@ import { matches } from "../format.js";
 import { resource } from "../live.js";
 import { descriptions, followDescriptions, labelsOf } from "../parts/descriptions.js";
 import { historyCard } from "../parts/entries.js";
-import { HOST_STATES, failedHosts, hostButtons, hostsOf, liveHosts, removeButton, roleNames } from "../parts/host-list.js";
+import { HOST_STATES, failedHosts, hostButtons, hostsOf, liveHosts, removeButton, roleNames, siteOf, sitesOf } from "../parts/host-list.js";
 import { NO_SERVICES, instanceTable, liveInstances } from "../parts/instances.js";
 import { problemCard } from "../parts/problems.js";
 import { here, href, param } from "../router.js";
@@ -51,6 +51,12 @@ function lastContact(host) {
 /** @param {Host} host */
 const labelLinks = ({ name }) => labelsOf(name).map((label) => h("a.chip", { href: href("hosts", { label }) }, label));
 
+/** @param {Host} host */
+const siteLink = (host) => siteOf(host) && h("a", { href: href("hosts", { site: siteOf(host) }) }, siteOf(host));
+
+/** @param {Member} member @param {string} [addresses] */
+const addressText = (member, addresses) => [addresses, member.behind_nat && "behind NAT"].filter(Boolean).join(" ");
+
 const descriptionHint = () => hint(descriptions.failure && `Versions and labels are missing or old: ${descriptions.failure}`);
 
 function rightsNote() {
@@ -67,16 +73,17 @@ function allHosts(signal) {
   followDescriptions(signal);
   const hostTable = (/** @type {Host[]} */ found) =>
     table(
-      found.toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state)),
+      found.toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state) || siteOf(a).localeCompare(siteOf(b))),
       ({ name }) => name,
       {
         Host: { cell: ({ name }) => link("hosts", name), order: ({ name }) => name },
+        Site: found.some(siteOf) && { cell: siteLink, order: siteOf },
         State: { cell: stateOf, order: ({ state }) => HOST_STATES.indexOf(state) },
         "Last contact": { cell: lastContact, order: lastContactOf },
         Version: { cell: version, order: versionOf },
         Roles: (host) => chips(rolesOf(host)),
         Labels: found.some(({ name }) => labelsOf(name).length) && labelLinks,
-        Address: ({ member }) => h("span.mono", {}, member && (member.addresses[0] ?? "behind NAT")),
+        Address: ({ member }) => h("span.mono", {}, member && addressText(member, member.addresses[0])),
         Actions: has(session.access?.lite ? "write" : "admin") && ((host) => [buttons(host), host.state === "down" && removeButton(host)]),
       },
       "No host matches. To add one, run `hivemind token create`.",
@@ -84,8 +91,11 @@ function allHosts(signal) {
   return () => {
     const search = param("search");
     const state = param("state");
+    const site = param("site");
+    const sites = sitesOf(list.all() ?? []).flatMap(([name]) => name || []);
     const isFound = (/** @type {Host} */ host) =>
       (!state || host.state === state) &&
+      (!site || siteOf(host) === site) &&
       (!neighborhood || String(host.member?.neighborhood) === neighborhood) &&
       (!label || labelsOf(host.name).includes(label)) &&
       (!search || matches(search, host.name, versionOf(host), ...labelsOf(host.name), ...rolesOf(host), ...(host.member?.addresses ?? [])));
@@ -95,6 +105,7 @@ function allHosts(signal) {
         `Hosts${neighborhood && ` of neighborhood ${neighborhood}`}${label && ` with the label ${label}`}`,
         (neighborhood || label) && h("a", { href: here({ neighborhood: "", label: "" }) }, "All hosts"),
         field("Name, label or role", "search"),
+        sites.length > 0 && choice("Site", "site", [["", "All sites"], ...sites]),
         choice("State", "state", [["", "All states"], ...HOST_STATES]),
       ),
       h("section.card", {}, descriptionHint(), found ? hostTable(found) : pending(list.members)),
@@ -109,11 +120,12 @@ function hostFacts(host) {
   const labels = labelLinks(host);
   const ofMember = member && {
     Roles: chips(rolesOf(host)),
-    Addresses: h("span.mono", {}, member.addresses.join(", ") || "behind NAT"),
+    Addresses: h("span.mono", {}, addressText(member, member.addresses.join(", "))),
     Grants: member.grants.length ? chips(member.grants) : "none",
   };
   return facts({
     State: stateOf(host),
+    ...(siteOf(host) ? { Site: siteLink(host) } : {}),
     "Last contact": lastContact(host),
     Version: version(host),
     Labels: labels.length ? labels : "none",
@@ -145,6 +157,8 @@ function oneHost(signal) {
       heading(name, buttons(host), (listed || descriptions.byName?.has(name)) && removeButton(host)),
       host.state === "down" &&
         h("p.banner.bad", {}, h("strong", {}, "This host is down."), "Its addresses, roles and services are the last known ones."),
+      host.state === "cut off" &&
+        h("p.banner.warn", {}, h("strong", {}, "This host is cut off from the voters."), "It may still work in its site."),
       problemCard(details.data?.problems ?? [], details.isCurrent()),
       h(
         "div.columns.narrow",

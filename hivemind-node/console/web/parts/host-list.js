@@ -6,10 +6,11 @@ import { action } from "../dialogs.js";
 import { liveList, resource } from "../live.js";
 
 /** The worst first. */
-export const HOST_STATES = ["down", "restarting", "unknown", "drained", "up"];
+export const HOST_STATES = ["down", "cut off", "restarting", "unknown", "drained", "up"];
 
 /** @param {Member} member */
-function stateOf({ state, drained }) {
+function stateOf({ state, drained, cut_off }) {
+  if (cut_off) return "cut off";
   if (state === "reachable") return drained ? "drained" : "up";
   return state === "unreachable" ? "down" : state;
 }
@@ -24,6 +25,12 @@ export function hostsOf(members, failed) {
   }
   return [...hosts.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
+
+/** Empty for a host without a site. @param {Host} host */
+export const siteOf = ({ member }) => member?.site ?? "";
+
+/** The sites by name, each with its hosts. Empty if no host has a site. @param {Host[]} hosts */
+export const sitesOf = (hosts) => (hosts.some(siteOf) ? [...Map.groupBy(hosts, siteOf)].toSorted(([a], [b]) => (a < b ? -1 : 1)) : []);
 
 /** The API lists regions among the roles. @param {string[]} roles */
 export const roleNames = (roles) => roles.map((role) => role.replace(/^region-/, "region "));

@@ -1,22 +1,25 @@
 //! Returns the history of a member or former member.
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, MemberHistory, MemberProblem};
+use hivemind_api::model::{ApiErrorKind, LocatedHistory, MemberProblem};
 use hivemind_core::ids::NodeName;
 
-use super::members::{MEMBER_NAME, member_json};
+use super::members::{MEMBER_NAME, located_member};
 use super::problems::cluster_problems;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
 use crate::request_context::RequestContext;
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read::<MemberHistory>("/api/v1/members/{name}/history", "getMemberHistory", "What happened to a member or former member")
-        .path_parameters(&[MEMBER_NAME])
-        .problems(LOOKUP_PROBLEMS)
-        .expert(Expert::KnowsMembers)
-        .handled_by(|request| Box::pin(member_history(request)))];
+pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
+    "/api/v1/members/{name}/history",
+    "getMemberHistory",
+    "What happened to a member or former member",
+)
+.path_parameters(&[MEMBER_NAME])
+.problems(LOOKUP_PROBLEMS)
+.expert(Expert::KnowsMembers)
+.handled_by(|request| Box::pin(member_history(request)))];
 
 async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {
     let name_or_id = request.path_parameter(0);
@@ -40,9 +43,9 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
     let history = history.unwrap_or_default();
     let (problems, _) = cluster_problems(request).await.unwrap_or_default();
     let is_about = |problem: &MemberProblem| problem.member == name || names_host(&problem.problem.message, name);
-    let body = MemberHistory {
+    let body = LocatedHistory {
         name: name.to_owned(),
-        member: member.map(|member| member_json(&view, member)),
+        member: member.map(|member| located_member(&view, member)),
         observed_by: machine.name.to_string(),
         is_leader: machine.leader == Some(machine.node),
         leader: machine.leader.map(|leader| member_ref(&view, leader)),

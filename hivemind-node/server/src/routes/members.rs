@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, DownHost, DownHosts, FailedHost, Member, Members, Neighborhood, Neighborhoods};
+use hivemind_api::model::{ApiErrorKind, DownHost, DownHosts, FailedHost, Located, LocatedMembers, Member, Neighborhood, Neighborhoods};
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
-pub(super) use hivemind_services::catalog::member_json;
+pub(super) use hivemind_services::catalog::located_member;
 
 use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, page_of};
@@ -26,12 +26,12 @@ pub(super) const MEMBER_NAME: Parameter =
 const FAILED_MS: u64 = 3 * 24 * 3_600_000;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<Members>("/api/v1/members", "listMembers", "The members, sorted by name")
+    Operation::read::<LocatedMembers>("/api/v1/members", "listMembers", "The members, sorted by name")
         .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
         .problems(PARTIAL_LIST_PROBLEMS)
         .expert(Expert::KnowsMembers)
         .handled(&WithQuery(|request, query| Box::pin(members(request, query)))),
-    Operation::read::<Member>("/api/v1/members/{name}", "getMember", "One member")
+    Operation::read::<Located<Member>>("/api/v1/members/{name}", "getMember", "One member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
         .expert(Expert::KnowsMembers)
@@ -50,15 +50,15 @@ pub(super) const ROUTES: &[Route] = &[
 async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
-        let kind = ItemKind { name: "member", items: |catalog| &catalog.members, is_complete: |view| view.cluster_state.is_full() };
+        let kind = ItemKind { name: "member", items: |catalog| &catalog.located, is_complete: |view| view.cluster_state.is_full() };
         return list_stream::start(request, query, view, kind);
     }
     let mut members: Vec<(String, &MemberInfo)> =
         view.cluster_state.members().values().map(|member| (member.name.to_string(), member.as_ref())).collect();
     members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(members, query.after.as_deref(), query.limit);
-    let body = Members {
-        members: page.into_iter().map(|member| member_json(&view, member)).collect(),
+    let body = LocatedMembers {
+        members: page.into_iter().map(|member| located_member(&view, member)).collect(),
         total: view.cluster_state.member_ids().len() as u64,
         complete: view.cluster_state.is_full(),
         next,
@@ -70,7 +70,7 @@ async fn member(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
     let member = view.cluster_state.member_by_name(&name).ok_or_else(|| unknown_member(&view, &name))?;
-    request.respond(&view, &member_json(&view, member))
+    request.respond(&view, &located_member(&view, member))
 }
 
 async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
@@ -82,7 +82,7 @@ async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
     }
     for (name, absent) in view.cluster_state.absent_hosts() {
         let failure = FailedHost { name: name.to_string(), failed_ms: absent.since.0 };
-        hosts.insert(name.clone(), DownHost::new(failure, Some(member_json(&view, &absent.member))));
+        hosts.insert(name.clone(), DownHost::new(failure, Some(located_member(&view, &absent.member))));
     }
     // A voter that is down stays in the list of members. Besides, the history can be behind the view.
     hosts.retain(|name, _| view.member_by_name(name).is_none());

@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use axum::response::Response;
-use hivemind_api::model::{Certificate, Condition, MemberRef, Phase, Role, Status, TableCopy};
+use hivemind_api::model::{Certificate, Condition, Located, MemberRef, Phase, Role, Status, TableCopy};
 use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
 use hivemind_core::{machine, view};
@@ -18,8 +18,8 @@ use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 use crate::response;
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read::<Status>("/api/v1/status", "getStatus", "The status of the node").handled_by(|request| Box::pin(status(request)))];
+pub(super) const ROUTES: &[Route] = &[Operation::read::<Located<Status>>("/api/v1/status", "getStatus", "The status of the node")
+    .handled_by(|request| Box::pin(status(request)))];
 
 /// Also works before the node is a member.
 async fn status(request: &RequestContext) -> Result<Response, ApiError> {
@@ -56,7 +56,9 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
         certificate: status.certificate.map(|validity| certificate(validity, app.handle.wall_time())),
         roles: status.roles.into_iter().map(|report| role(is_admitted(&report), report)).collect(),
     };
-    let response = response::json(&body);
+    let site = member.and_then(|member| member.site());
+    let is_cut_off = site.is_some() && machine.condition.degraded;
+    let response = response::json(&Located::new(body, site, is_cut_off));
     Ok(match view {
         Some(view) => response::with_view_headers(app, &view, response),
         None => response,

@@ -11,7 +11,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 
 use super::lists::has_all_configs;
-use super::members::member_json;
+use super::members::located_member;
 use super::problems::cluster_problems;
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
@@ -164,8 +164,11 @@ fn members(html: &mut String, view: &View) -> fmt::Result {
     let mut members: Vec<_> = view.cluster_state.members().values().collect();
     members.sort_by(|a, b| a.name.cmp(&b.name));
     for member in members.iter().take(MAX_ROWS) {
-        let member = member_json(view, member);
+        let located = located_member(view, member);
+        let site = located.site.map(|site| format!(" ({})", Escaped(&site))).unwrap_or_default();
+        let member = located.item;
         let (class, state) = state(member.state);
+        let state = if located.cut_off { "cut off" } else { state };
         let drained = match &member.drain_reason {
             Some(reason) => format!(", drained: {}", Escaped(reason)),
             None if member.drained => ", drained".to_owned(),
@@ -179,7 +182,7 @@ fn members(html: &mut String, view: &View) -> fmt::Result {
         let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
         writeln!(
             html,
-            "<tr><td>{}<td>{}<td class=\"{class}\">{state}{drained}<td>{}<td>{vote}<td>{}</tr>",
+            "<tr><td>{}{site}<td>{}<td class=\"{class}\">{state}{drained}<td>{}<td>{vote}<td>{}</tr>",
             Escaped(&member.name),
             member.id,
             Escaped(member.roles.iter().map(|role| role_or_region(role)).collect::<Vec<_>>().join(", ")),

@@ -1,6 +1,6 @@
 //! Members as the API shows them.
 
-use hivemind_api::model::{self, Member, MemberState};
+use hivemind_api::model::{self, Located, Member, MemberState};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::VotingStatus;
@@ -28,6 +28,12 @@ pub fn state(view: &View, node: NodeId) -> MemberState {
     } else {
         MemberState::Reachable
     }
+}
+
+/// Like [`member_json`], with the site. A member is not cut off for the hosts of its own site.
+pub fn located_member(view: &View, member: &MemberInfo) -> Located<Member> {
+    let is_cut_off = view.cluster_state.is_cut_off(member.node) && view.has_failed(member.node);
+    Located::new(member_json(view, member), member.site(), is_cut_off)
 }
 
 /// Converts a member to the type of the API.

@@ -10,7 +10,7 @@ mod members;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hivemind_api::model::{InstanceDetail, ListedInstance, Member};
+use hivemind_api::model::{InstanceDetail, ListedInstance, Located, Member};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
@@ -19,7 +19,7 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
 pub use self::health::{ServiceHealth, service_health};
-pub use self::members::{member_json, state, voting_status};
+pub use self::members::{located_member, member_json, state, voting_status};
 
 /// The lists of one view. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -28,6 +28,8 @@ pub struct Catalog {
     pub view: Arc<View>,
     /// The members, by name.
     pub members: OrdMap<String, Arc<Member>>,
+    /// The same, with their sites.
+    pub located: OrdMap<String, Arc<Located<Arc<Member>>>>,
     /// The instances, by a key that begins with `SERVICE/HOST/`.
     pub listed: OrdMap<String, Arc<ListedInstance>>,
     /// The same, with the last instances of the hosts that are down. People and monitoring read this list.
@@ -75,6 +77,7 @@ impl Catalog {
         let catalog = Catalog {
             view,
             members: OrdMap::new(),
+            located: OrdMap::new(),
             listed: OrdMap::new(),
             with_down: OrdMap::new(),
             instances: OrdMap::new(),
@@ -86,7 +89,10 @@ impl Catalog {
     fn update(mut self, view: Arc<View>) -> Self {
         let (nodes, mut services) = (changed_nodes(&self.view, &view), BTreeSet::new());
         for &node in &nodes {
-            self.view.member(node).and_then(|member| self.members.remove(member.name.as_str()));
+            if let Some(member) = self.view.member(node) {
+                self.members.remove(member.name.as_str());
+                self.located.remove(member.name.as_str());
+            }
             for (key, _) in instances::of_down_host(&self.view, node) {
                 self.with_down.remove(&key);
             }
@@ -105,7 +111,12 @@ impl Catalog {
     fn with_hosts(mut self, nodes: &BTreeSet<NodeId>, mut services: BTreeSet<String>) -> Self {
         let mut added = BTreeMap::new();
         for &node in nodes {
-            self.members.extend(self.view.member(node).map(|member| (member.name.to_string(), Arc::new(member_json(&self.view, member)))));
+            if let Some(member) = self.view.member(node) {
+                let Located { item, cut_off, .. } = located_member(&self.view, member);
+                let item = Arc::new(item);
+                self.members.insert(member.name.to_string(), Arc::clone(&item));
+                self.located.insert(member.name.to_string(), Arc::new(Located::new(item, member.site(), cut_off)));
+            }
             self.with_down.extend(instances::of_down_host(&self.view, node));
             for candidate in instances::of_host(&self.view, node) {
                 services.insert(candidate.listed.detail.instance.name.clone());
@@ -173,6 +184,7 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
     let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs).chain(keys(&old.registered, &new.registered)).collect();
     nodes.extend(keys(before.members(), after.members()).chain(keys(before.raft_members(), after.raft_members())));
     nodes.extend(keys(before.absent_by_id(), after.absent_by_id()).chain(keys(old.last_configs(), new.last_configs())));
+    nodes.extend(keys(before.restarting(), after.restarting()));
     for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
         nodes.extend(neighborhood.iter().flat_map(|neighborhood| neighborhood.members.iter()));
     }

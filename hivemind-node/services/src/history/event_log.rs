@@ -129,7 +129,10 @@ mod tests {
 
     fn add(history: &mut EventLog, index: u64) {
         let event = Event::EpochAdvanced { number: 1, floor: index };
-        history.add(&Arc::new(Occurrence { time: Timestamp(0), fact: Fact::Committed { position: cursor(index), event } }));
+        history.add(&Arc::new(Occurrence {
+            time: Timestamp(0),
+            fact: Fact::Committed { position: cursor(index), event, whereabouts: Default::default() },
+        }));
     }
 
     type Page = (Option<(Option<String>, String)>, Vec<String>, Option<String>, bool);

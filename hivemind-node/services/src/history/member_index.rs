@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use hivemind_api::model::{Event, FailedHost, FormerHost, HistoryEntry, LeaveReason, MemberRef};
+use hivemind_api::model::{Event, FailedHost, FormerHost, HistoryEntry, LeaveReason, Located, MemberRef};
 use hivemind_core::time::Timestamp;
 
 use super::cursor::Cursor;
@@ -41,7 +41,7 @@ struct MemberOccurrences {
 #[non_exhaustive]
 pub struct MemberEntries {
     /// The latest entries, oldest first.
-    pub entries: Vec<HistoryEntry>,
+    pub entries: Vec<Located<HistoryEntry>>,
     /// The number of earlier entries that the node has discarded.
     pub discarded: u64,
 }
@@ -153,7 +153,11 @@ mod tests {
     }
 
     fn restarted(index: u64, member: MemberRef) -> Fact {
-        Fact::Committed { position: Cursor { generation: 1, number: 1, index }, event: Event::Restarted { member } }
+        Fact::Committed {
+            position: Cursor { generation: 1, number: 1, index },
+            whereabouts: Default::default(),
+            event: Event::Restarted { member },
+        }
     }
 
     fn member(id: &str, name: Option<&str>) -> MemberRef {
@@ -182,7 +186,7 @@ mod tests {
         for (index, node, name) in [(1, "1.2", None), (2, "1.3", Some("web1")), (2, "1.4", None)] {
             store.add(&at(7, restarted(index, member(node, name))));
         }
-        assert_eq!(store.find("1.2").unwrap().entries[0].at_ms, Some(7));
+        assert_eq!(store.find("1.2").unwrap().entries[0].item.at_ms, Some(7));
         assert!(store.find("1.3").is_some() && store.find("1.4").is_none());
     }
 }

@@ -8,13 +8,13 @@ use hivemind_core::context::Report;
 use hivemind_core::ids::{Index, NodeId, Position};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::event::{Event, LogEvent};
+use hivemind_core::wire::event::{Event, EventDetail, LogEvent};
 use hivemind_runtime::{AppliedEvent, Feed, FeedItem, NodeHandle};
 use hivemind_sections::catalog::{CatalogHost, ServiceEntry};
 
 use super::cursor::Cursor;
 use super::event_json::{MemberNames, event_json};
-use super::occurrence::{Fact, Occurrence};
+use super::occurrence::{Fact, Occurrence, Whereabouts};
 use super::store::History;
 
 /// Records until the node stops.
@@ -76,14 +76,15 @@ impl Follower<'_> {
             if let Event::EpochAdvanced { .. } = event {
                 cursor.number = cursor.number.saturating_sub(1);
             }
-            newest_first.push((position, logged.time(), event));
+            newest_first.push((position, logged, event));
         }
         // An event takes the names of members from earlier ones.
-        let oldest_first = newest_first.into_iter().rev().map(|(position, time, event)| {
-            let event = event_json(&event, &mut self.names);
-            Occurrence { time, fact: Fact::Committed { position, event } }
-        });
-        self.history.begin(cursor, oldest_first.collect());
+        let oldest_first = newest_first
+            .into_iter()
+            .rev()
+            .map(|(position, logged, event)| Occurrence { time: logged.time(), fact: self.committed(position, logged, &event) })
+            .collect();
+        self.history.begin(cursor, oldest_first);
     }
 
     /// Records the events that have already arrived, except those up to `known`. Returns false if the node has stopped.
@@ -111,8 +112,20 @@ impl Follower<'_> {
         {
             self.history.add(time, Fact::ServicesLeft(host));
         }
-        let event = event_json(&applied.event, &mut self.names);
-        self.history.add(time, Fact::Committed { position: Cursor::of(&applied.position), event });
+        let fact = self.committed(Cursor::of(&applied.position), &applied.logged, &applied.event);
+        self.history.add(time, fact);
+    }
+
+    fn committed(&mut self, position: Cursor, logged: &LogEvent, event: &Event) -> Fact {
+        let site = match event {
+            Event::Joined { member, .. } | Event::MemberUpdated { member, .. } => member.site(),
+            Event::RestartOverdue { node } | Event::Restarted { node } => self.names.view().cluster_state.site_of(*node),
+            _ => None,
+        };
+        let is_cut_off =
+            matches!(event, Event::RestartOverdue { .. }) && matches!(logged.event_and_detail(), Ok((_, Some(EventDetail::CutOff))));
+        let whereabouts = Whereabouts { site: site.map(str::to_owned), is_cut_off };
+        Fact::Committed { position, event: event_json(event, &mut self.names), whereabouts }
     }
 
     /// An ephemeral host that is gone is in no list. It may have an entry from an earlier failure.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hivemind_api::model::{Event, FormerHost, HistoryEntry, HistoryEntryKind, InstanceDetail, LoggedEvent, MemberRef};
+use hivemind_api::model::{Event, FormerHost, HistoryEntry, HistoryEntryKind, InstanceDetail, Located, LoggedEvent, MemberRef};
 use hivemind_core::time::Timestamp;
 
 use super::cursor::Cursor;
@@ -21,6 +21,7 @@ pub(super) enum Fact {
     Committed {
         position: Cursor,
         event: Event,
+        whereabouts: Whereabouts,
     },
     Unreachable(MemberRef),
     Reachable(MemberRef),
@@ -50,6 +51,14 @@ pub(super) enum Fact {
         message: String,
     },
     Requested(AdminRequest),
+}
+
+/// What the released form of an event does not say about its member.
+#[derive(Debug, Default)]
+pub(super) struct Whereabouts {
+    pub(super) site: Option<String>,
+    /// Whether the event marks it as cut off.
+    pub(super) is_cut_off: bool,
 }
 
 /// A successful request of an administrator. It tells the author of a change, which the events of the log do not have.
@@ -90,20 +99,22 @@ impl Occurrence {
 
     /// Its form in the list of events.
     pub(super) fn to_event(&self) -> Option<LoggedEvent> {
-        let Fact::Committed { position, event } = &self.fact else { return None };
+        let Fact::Committed { position, event, .. } = &self.fact else { return None };
         Some(LoggedEvent { position: position.to_string(), time_ms: self.time_ms(), event: event.clone() })
     }
 
     /// Its form in the history of a member.
-    pub(super) fn to_member_entry(&self) -> Option<HistoryEntry> {
+    pub(super) fn to_member_entry(&self) -> Option<Located<HistoryEntry>> {
         let kind = match &self.fact {
-            Fact::Committed { position, event } => HistoryEntryKind::Committed { position: position.to_string(), event: event.clone() },
+            Fact::Committed { position, event, .. } => HistoryEntryKind::Committed { position: position.to_string(), event: event.clone() },
             Fact::Unreachable(_) => HistoryEntryKind::Unreachable,
             Fact::Reachable(_) => HistoryEntryKind::Reachable,
             Fact::FailureReported { reporter, .. } => HistoryEntryKind::FailureReported { reporter: reporter.clone() },
             _ => return None,
         };
-        Some(HistoryEntry { at_ms: self.time_ms(), kind })
+        let entry = HistoryEntry { at_ms: self.time_ms(), kind };
+        let Fact::Committed { whereabouts, .. } = &self.fact else { return Some(Located::new(entry, None, false)) };
+        Some(Located::new(entry, whereabouts.site.as_deref(), whereabouts.is_cut_off))
     }
 }
 

@@ -177,7 +177,11 @@ mod tests {
     }
 
     fn restarted(index: u64) -> Fact {
-        Fact::Committed { position: Cursor { generation: 1, number: 0, index }, event: Event::Restarted { member: web() } }
+        Fact::Committed {
+            position: Cursor { generation: 1, number: 0, index },
+            whereabouts: Default::default(),
+            event: Event::Restarted { member: web() },
+        }
     }
 
     /// The times in the events, in the history of the member, and in the timeline.
@@ -185,7 +189,7 @@ mod tests {
         let timeline = history.journal().page(&Selection { limit: 9, ..Selection::default() }, Timestamp(9));
         [
             history.last_events(9).iter().filter_map(|event| event.time_ms).collect(),
-            history.of_member("web1").unwrap().entries.iter().filter_map(|entry| entry.at_ms).collect(),
+            history.of_member("web1").unwrap().entries.iter().filter_map(|entry| entry.item.at_ms).collect(),
             timeline.entries.iter().rev().map(|entry| entry.time_ms).collect(),
         ]
     }

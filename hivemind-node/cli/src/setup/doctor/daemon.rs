@@ -14,6 +14,7 @@ use super::{CheckResult, fail, ok, warn};
 use crate::cluster::{grants, problems};
 use crate::connection::client::ApiClient;
 use crate::setup::installed_service::UNIT;
+use crate::setup::site_check::check_site;
 
 const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -26,6 +27,11 @@ pub(super) async fn check(settings: &NodeSettings, status: Option<&Status>) -> V
         let others = problems::reported_by_others(&ApiClient::for_socket(&settings.http.socket), status).await;
         checks.extend(others.into_iter().map(|message| warn("problem", message)));
         checks.extend(check_members(settings).await);
+        checks.extend(check_site(settings).await.map(|site| CheckResult {
+            check: "site".into(),
+            status: site.status,
+            message: site.message,
+        }));
         checks.extend(check_grants(settings).await);
     }
     checks.extend(check_unit(status.is_some()).await);

@@ -11,8 +11,8 @@ use hivemind_core::wire::feature::HOSTS_2;
 
 use super::regions::RegionList;
 use super::sources::{ClusterFigures, region_voters, seems_to_run};
-use super::system;
 use super::text::{MetricsText, labels};
+use super::{sites, system};
 use crate::conversions::state;
 use crate::member_figures::{Limited, Ranked, ServiceFigures};
 
@@ -34,6 +34,8 @@ pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backu
     let view = &cluster.view;
     let down_hosts = down_hosts(cluster);
     write_hosts(text, &down_hosts);
+    let sites = sites::count_hosts(view);
+    sites::write_hosts(text, &sites.items);
     // The limit applies again, because the list may be from another member.
     let services = Limited::merge(cluster.services().as_slice());
     write_services(text, &services.items);
@@ -55,6 +57,7 @@ pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backu
     write_unknown(text, cluster, &regions);
     let omitted = [
         ("hosts", down_hosts.omitted),
+        ("sites", sites.omitted),
         ("services", services.omitted),
         ("streams", regions.streams.omitted),
         ("consumers", regions.consumers.omitted),

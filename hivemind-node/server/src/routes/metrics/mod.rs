@@ -2,6 +2,7 @@
 
 mod cluster;
 mod regions;
+mod sites;
 mod sources;
 mod system;
 mod text;
@@ -187,6 +188,7 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
     for (_, name, count) in counters {
         text.sample("hivemind_known_members", &format!("{{state=\"{name}\"}}"), count);
     }
+    sites::write_own(text, &view);
     text.gauge("hivemind_members", "Members of the cluster.", view.cluster_state.member_ids().len());
     text.gauge("hivemind_neighborhoods", "Neighborhoods of the cluster.", view.cluster_state.neighborhood_count());
     text.gauge(

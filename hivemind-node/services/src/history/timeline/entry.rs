@@ -4,7 +4,7 @@ use hivemind_api::model::{Event, LeaveReason, LoggedEvent, MemberRef, ServiceIns
 use hivemind_core::time::Timestamp;
 use ring::digest::{SHA256, digest};
 
-use crate::history::occurrence::{AdminRequest, Fact, Occurrence};
+use crate::history::occurrence::{AdminRequest, Fact, Occurrence, Whereabouts};
 
 /// The maximum size of the text of an entry, in bytes.
 const MAX_TEXT: usize = 400;
@@ -40,7 +40,7 @@ pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option
         TimelineEntry { host: Some(host.to_owned()), ..seen("member", &format!("{host} {text}")) }
     };
     Some(match &occurrence.fact {
-        Fact::Committed { .. } => of_event(&occurrence.to_event()?)?,
+        Fact::Committed { event, whereabouts, .. } => with_site(of_event(&occurrence.to_event()?)?, event, whereabouts),
         Fact::Unreachable(member) => TimelineEntry { failure: true, ..seen_of(member, "does not answer") },
         Fact::Reachable(member) => seen_of(member, "answers again"),
         // The entry of a removal names the reporters, and each instance has an entry of its own.
@@ -65,6 +65,18 @@ pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option
             TimelineEntry { host: host.clone(), service: service.clone(), author: Some(author.clone()), ..described }
         }
     })
+}
+
+fn with_site(described: TimelineEntry, event: &Event, whereabouts: &Whereabouts) -> TimelineEntry {
+    let mut text = match event {
+        Event::RestartOverdue { member } if whereabouts.is_cut_off => format!("{} is cut off from the voters", name(member)),
+        Event::Restarted { member } if whereabouts.site.is_some() => format!("{} is back after a restart or a lost link", name(member)),
+        _ => described.text,
+    };
+    if let Some(site) = &whereabouts.site {
+        text = format!("{text} (site {site})");
+    }
+    TimelineEntry { text, ..described }
 }
 
 /// `None` for the housekeeping of the protocol, and for the first events of a cluster, which have no time.

@@ -1,0 +1,55 @@
+//! The metrics of sites. A cluster without sites has none.
+
+use std::collections::BTreeMap;
+
+use hivemind_api::model::MemberState;
+use hivemind_core::view::View;
+
+use super::text::{MetricsText, labels};
+use crate::conversions::state;
+use crate::member_figures::{Limited, Ranked};
+
+/// The numbers of a site's hosts.
+#[derive(Clone, Default)]
+pub(super) struct SiteFigures {
+    name: String,
+    up: usize,
+    cut_off: usize,
+    down: usize,
+}
+
+impl Ranked for SiteFigures {
+    const LIMIT: usize = 2_000;
+
+    fn rank(&self) -> impl Ord + use<> {
+        self.cut_off + self.down
+    }
+}
+
+pub(super) fn count_hosts(view: &View) -> Limited<SiteFigures> {
+    let mut sites = BTreeMap::new();
+    for host in view.cluster_state.hosts() {
+        let Some(name) = host.site() else { continue };
+        let site = sites.entry(name).or_insert_with(|| SiteFigures { name: name.to_owned(), ..SiteFigures::default() });
+        if state(view, host.node) != MemberState::Unreachable {
+            site.up += 1;
+        } else if view.cluster_state.is_cut_off(host.node) {
+            site.cut_off += 1;
+        } else {
+            site.down += 1;
+        }
+    }
+    Limited::new(sites.into_values().collect())
+}
+
+pub(super) fn write_hosts(text: &mut MetricsText, sites: &[SiteFigures]) {
+    let hosts = sites.iter().flat_map(|site| {
+        let counts = [("up", site.up), ("cut_off", site.cut_off), ("down", site.down)];
+        counts.map(|(state, count)| (labels(&[("site", &site.name), ("state", state)]), count))
+    });
+    text.gauges("hivemind_site_hosts", "Hosts of a site: up, cut off from the voters, or down.", hosts);
+}
+
+pub(super) fn write_own(text: &mut MetricsText, view: &View) {
+    text.gauges("hivemind_site_info", "The site of the node, if it has one.", view.site().map(|site| (labels(&[("site", site)]), 1)));
+}
