@@ -92,6 +92,9 @@ pub struct ExtraArgs {
     /// Start a living example: hosts with web servers and health checks, keys, a stream, log messages and a region
     #[arg(long, conflicts_with_all = ["hosts", "check"], display_order = 0)]
     pub demo: bool,
+    /// Spread the nodes over the sites oslo and bergen and the ship aurora, by the numbers in their names. Each site gets a DNS server
+    #[arg(long, conflicts_with = "check")]
+    pub sites: bool,
     /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
     #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, interval_at, sleep_until};
 
 use crate::args::{ExtraArgs, RunArgs, RunOptions};
-use crate::cluster::{Cluster, Extras, PrepareError, StartupError, StartupProgress};
+use crate::cluster::{Cluster, Extras, PrepareError, SITES, StartupError, StartupProgress};
 use crate::console::session::Session;
 use crate::data_folder::DataFolderError;
 use crate::demo::Demo;
@@ -86,7 +86,9 @@ pub async fn run_program(args: &RunArgs, extra: &ExtraArgs, output: &'static Ter
         Ok(demo) => demo,
         Err(error) => return exit_code(Err(RunError::Demo(error)), output),
     };
-    let options = match (RunArgs { hosts: demo.as_ref().map(Demo::host_files).or_else(|| args.hosts.clone()), ..args.clone() }).resolve() {
+    let hosts = demo.as_ref().map(Demo::host_files).or_else(|| args.hosts.clone());
+    let dns = if extra.sites { args.dns.max(SITES.len() as u16) } else { args.dns };
+    let options = match (RunArgs { hosts, dns, ..args.clone() }).resolve() {
         Ok(options) => options,
         Err(error) => {
             output.error(&error.to_string());
@@ -99,7 +101,7 @@ pub async fn run_program(args: &RunArgs, extra: &ExtraArgs, output: &'static Ter
     let reserved =
         reserve(wanted).inspect_err(|error| output.notice(&format!("no API for Consul's tools at {wanted}: {error}; see --consul-listen")));
     let consul = reserved.as_ref().ok().and_then(|socket| socket.local_addr().ok());
-    exit_code(try_run(options, Extras { tool, regions, consul }, demo.as_ref(), output).await, output)
+    exit_code(try_run(options, Extras { tool, regions, consul, has_sites: extra.sites }, demo.as_ref(), output).await, output)
 }
 
 /// Binds an address without listening. So a server can still take it, but the system gives its port to no other socket.
@@ -225,6 +227,9 @@ impl Start<'_> {
         }
         if let Some(address) = cluster.consul_address() {
             text += &format!("voter1 serves tools for Consul at {address}\n");
+        }
+        for (site, nodes) in cluster.sites() {
+            text += &format!("the site {site} has {}; `isolate {site}` cuts its link\n", display::short_list(&nodes));
         }
         let proxy = self.proxy.map(|proxy| proxy.ready_message(hosts)).unwrap_or_default();
         text += &match demo {

@@ -154,10 +154,10 @@ impl Cluster {
             Some(Phase::Stopped) | None => "stopped",
         };
         let voters: Vec<_> = self.supervisors().into_iter().filter(|other| other.definition.node_type == NodeType::Voter).collect();
-        let running: Vec<_> = voters.iter().map(SupervisorHandle::state).filter(|state| state.node_state == NodeState::Running).collect();
-        let connected = running.iter().filter(|state| !state.is_isolated).count();
+        let running: Vec<_> = voters.iter().filter(|voter| voter.state().node_state == NodeState::Running).collect();
+        let connected = running.iter().filter(|voter| !voter.is_disconnected()).count();
         let quorum = self.voters / 2 + 1;
-        let hint = if supervisor.state().is_isolated {
+        let hint = if supervisor.is_disconnected() {
             "it is isolated; type `heal`"
         } else if running.len() < quorum {
             "too few voters are running for a quorum; `start` them"
@@ -169,14 +169,19 @@ impl Cluster {
         ActionError::NotAMember { name: supervisor.definition.name.clone(), phase, hint }
     }
 
-    /// Disconnects each of these nodes from all others.
+    /// Disconnects each of these nodes or sites from all others.
     ///
     /// # Errors
     /// One of the nodes does not exist. Then none is disconnected.
     pub async fn isolate(&self, names: &[String]) -> Result<String, ActionError> {
-        let supervisors: Vec<SupervisorHandle> = names.iter().map(|name| self.find(name)).collect::<Result<_, _>>()?;
+        let sites: Vec<_> = self.sites().into_keys().filter(|site| names.iter().any(|name| name == site.as_str())).collect();
+        let nodes = names.iter().filter(|name| sites.iter().all(|site| site.as_str() != *name));
+        let supervisors: Vec<SupervisorHandle> = nodes.map(|name| self.find(name)).collect::<Result<_, _>>()?;
         if let Some(removed) = supervisors.iter().find(|supervisor| supervisor.state().node_state == NodeState::Removed) {
             return Err(SupervisorError::NoHostFile(removed.definition.name.clone()).into());
+        }
+        for site in sites {
+            self.shared.network().cut_link(site);
         }
         for supervisor in &supervisors {
             supervisor.request(|reply| SupervisorRequest::SetIsolated(true, reply)).await?;
@@ -184,11 +189,12 @@ impl Cluster {
         Ok(format!("isolated {}; `heal` connects them again", names.join(", ")))
     }
 
-    /// Connects all isolated nodes again.
+    /// Connects all isolated nodes and sites again.
     ///
     /// # Errors
     /// The cluster is stopping.
     pub async fn heal(&self) -> Result<String, ActionError> {
+        self.shared.network().restore_links();
         // Send all requests first: a supervisor may be busy, for example with a leave that waits for a quorum.
         let mut replies = Vec::new();
         for supervisor in self.supervisors() {

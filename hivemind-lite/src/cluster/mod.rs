@@ -3,10 +3,12 @@
 mod actions;
 mod host_publisher;
 mod http_address;
+mod network;
 mod recent_events;
 mod removed_hosts;
 mod served_zone;
 mod shared_resources;
+mod sites;
 mod start_limiter;
 mod startup;
 mod startup_progress;
@@ -21,6 +23,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
+use hivemind_core::wire::site::SiteName;
 use tokio::time::Instant;
 
 pub use actions::ActionError;
@@ -34,6 +37,7 @@ use crate::roles::{FolderChange, FolderUpdate, host_of_file};
 use crate::tool_folder::ToolFolder;
 pub(crate) use shared_resources::Extras;
 use shared_resources::SharedResources;
+pub(crate) use sites::SITES;
 use supervisor_handle::SupervisorHandle;
 use supervisor_messages::{NodeDefinition, SupervisorRequest, wait_for_reply};
 
@@ -168,6 +172,17 @@ impl Cluster {
         self.supervisors().iter().map(|supervisor| supervisor.definition.name.to_string()).collect()
     }
 
+    /// The names of the nodes of each site. Empty without `--sites`.
+    pub(crate) fn sites(&self) -> BTreeMap<SiteName, Vec<String>> {
+        let mut sites: BTreeMap<SiteName, Vec<String>> = BTreeMap::new();
+        for supervisor in self.supervisors() {
+            if let Some(location) = self.shared.location_of(&supervisor.definition) {
+                sites.entry(location.site).or_default().push(supervisor.definition.name.to_string());
+            }
+        }
+        sites
+    }
+
     /// The current state of all nodes.
     pub fn overview(&self) -> Overview {
         let nodes = self.supervisors().iter().map(node_overview).collect();
@@ -197,7 +212,7 @@ impl Cluster {
     /// A voter that runs, and is not isolated.
     pub(crate) fn running_voter(&self) -> Option<hivemind_runtime::NodeHandle> {
         let voters = self.supervisors().into_iter().filter(|supervisor| supervisor.definition.node_type == NodeType::Voter);
-        voters.map(|voter| voter.state()).filter(|state| !state.is_isolated).find_map(|state| state.handle)
+        voters.filter(|voter| !voter.is_disconnected()).find_map(|voter| voter.state().handle)
     }
 
     /// The output for messages to the user.
@@ -247,7 +262,7 @@ fn node_overview(supervisor: &SupervisorHandle) -> NodeOverview {
         name: supervisor.definition.name.clone(),
         node_type: supervisor.definition.node_type,
         state: state.node_state,
-        is_isolated: state.is_isolated,
+        is_isolated: supervisor.is_disconnected(),
         address: supervisor.address(),
         status: status.map(|status| status.machine),
         view: state.handle.as_ref().and_then(hivemind_runtime::NodeHandle::view),

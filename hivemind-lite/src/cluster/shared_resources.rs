@@ -3,19 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::site::Location;
 use hivemind_pki::CertificateAuthority;
 use hivemind_transport::HandshakeLimit;
 use tokio::sync::watch;
 
 use super::http_address::HttpAddress;
+use super::network::Network;
 use super::recent_events::EventCollector;
+use super::sites;
 use super::start_limiter::StartLimiter;
-use super::supervisor_messages::SupervisorError;
+use super::supervisor_messages::{NodeDefinition, SupervisorError};
 use crate::args::RunOptions;
 use crate::data_folder::DataFolder;
 use crate::display::NodeType;
@@ -37,6 +40,7 @@ pub(crate) struct Extras {
     pub(crate) regions: BTreeSet<RegionName>,
     /// Where the first voter has the role `consul_api`.
     pub(crate) consul: Option<SocketAddr>,
+    pub(crate) has_sites: bool,
 }
 
 /// Resources that all nodes of the process share.
@@ -59,6 +63,7 @@ pub(super) struct SharedResources {
     pub(super) file_errors: watch::Sender<FileErrors>,
     /// Notified when a node, its view or the zone of a DNS server changes.
     pub(super) changed: watch::Sender<()>,
+    network: Mutex<Network>,
     /// The current or last address of each node.
     addresses: Mutex<BTreeMap<NodeName, (NodeType, SocketAddr)>>,
 }
@@ -89,8 +94,17 @@ impl SharedResources {
             start_limiter: StartLimiter::new(),
             handshake_limit: HandshakeLimit::new(MAX_HANDSHAKES),
             changed: watch::Sender::new(()),
+            network: Mutex::default(),
             addresses: Mutex::default(),
         }
+    }
+
+    pub(super) fn network(&self) -> MutexGuard<'_, Network> {
+        self.network.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn location_of(&self, node: &NodeDefinition) -> Option<Location> {
+        self.extras.has_sites.then(|| sites::location_of(node))
     }
 
     /// Prints why a node did not start, unless all nodes are stopping.

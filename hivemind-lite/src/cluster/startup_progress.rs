@@ -146,5 +146,7 @@ fn answers_for_all_hosts(server: &SupervisorHandle, overview: &Overview) -> bool
         host.published.zip(config).is_some_and(|((seq, _), config)| config.config.seq >= seq)
     };
     let served_zone = server.served_zone();
-    hosts.iter().all(has_latest_config) && served_zone.is_complete && served_zone.hosts >= hosts.len()
+    // The zone of another site need not have the hosts of a ship.
+    let ashore = hosts.iter().filter(|host| view.member_by_name(&host.name).is_none_or(|member| !member.is_aboard()));
+    hosts.iter().all(has_latest_config) && served_zone.is_complete && served_zone.hosts >= ashore.count()
 }

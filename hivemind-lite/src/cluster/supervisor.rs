@@ -20,6 +20,7 @@ use tokio::task::JoinError;
 use tokio::time::{Instant, sleep};
 
 use super::host_publisher::HostPublisher;
+use super::network::Port;
 use super::served_zone::{ReportingApplier, ServedZone, SharedDnsServer};
 use super::shared_resources::{FileErrors, SharedResources};
 use super::supervisor_messages::{Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState};
@@ -252,6 +253,9 @@ impl Supervisor {
             .voter(*node_type == NodeType::Voter)
             .settings(shared.settings.clone())
             .transport_settings(transport_settings);
+        if let Some(location) = shared.location_of(&self.definition) {
+            builder = builder.site(location.site).behind_nat(location.is_behind_nat);
+        }
         if let Some(tool) = &shared.extras.tool {
             builder = builder.commands(tool.commands());
             if self.serves_http() {
@@ -293,11 +297,9 @@ impl Supervisor {
     /// Disconnects the node from all others if it is isolated, otherwise connects it.
     fn apply_isolation(&self) {
         if let Some(node) = &self.node {
-            if self.state.borrow().is_isolated {
-                node.filter().isolate([]);
-            } else {
-                node.filter().heal();
-            }
+            let site = self.shared.location_of(&self.definition).map(|location| location.site);
+            let port = Port { key: node.public(), filter: node.filter().clone(), site, is_isolated: self.state.borrow().is_isolated };
+            self.shared.network().set_port(&self.definition.name, port);
         }
     }
 

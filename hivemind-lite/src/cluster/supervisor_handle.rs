@@ -71,6 +71,11 @@ impl SupervisorHandle {
         self.state.borrow().clone()
     }
 
+    /// Whether the node is isolated, alone or with its site.
+    pub(super) fn is_disconnected(&self) -> bool {
+        self.state().is_isolated || self.shared.network().is_cut_off(&self.definition.name)
+    }
+
     /// The zone that the node serves, if it is a DNS server.
     pub(super) fn served_zone(&self) -> ServedZone {
         *self.served_zone.borrow()

@@ -42,13 +42,13 @@ pub enum Command {
         /// The name of the node.
         name: String,
     },
-    /// Disconnect each of these nodes from all others: isolate NAME...
+    /// Disconnect each of these nodes or sites from all others: isolate NAME...
     Isolate {
-        /// The names of the nodes.
+        /// The names of the nodes or sites.
         #[arg(required = true, num_args = 1..)]
         names: Vec<String>,
     },
-    /// Connect all isolated nodes again
+    /// Connect all isolated nodes and sites again
     Heal,
     /// Remove a node from the cluster and stop it: leave NAME
     Leave {

@@ -1,5 +1,7 @@
 //! The table of `members`: all nodes of the process, and all other members of the cluster.
 
+use std::collections::BTreeMap;
+
 use hivemind_api::text_table::table;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -30,7 +32,18 @@ pub fn members(overview: &Overview) -> String {
             voting_status(Some(view), Some(member)),
         ]);
     }
-    table(&["NAME", "ID", "ROLES", "ADDRESS", "STATE", "VOTE"], rows.into_iter().map(Vec::from))
+    let hosts = view.into_iter().flat_map(|view| view.cluster_state.hosts());
+    let sites: BTreeMap<&str, &str> = hosts.filter_map(|host| Some((host.name.as_str(), host.site()?))).collect();
+    let mut headers = vec!["NAME", "ID", "ROLES", "ADDRESS", "STATE", "VOTE"];
+    let mut rows: Vec<Vec<String>> = rows.into_iter().map(Vec::from).collect();
+    if !sites.is_empty() {
+        headers.push("SITE");
+        for row in &mut rows {
+            let site = sites.get(row[0].as_str()).copied().unwrap_or("-");
+            row.push(site.to_owned());
+        }
+    }
+    table(&headers, rows)
 }
 
 fn node_row(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo>) -> [String; 6] {
