@@ -39,11 +39,12 @@ async fn main() -> Result<()> {
     let (one, mut one_inbox) = endpoint(&ca, "one")?;
     let (other, mut other_inbox) = endpoint(&ca, "other")?;
     for (name, channel) in [("datagram", Channel::Datagram), ("ordered", Channel::Ordered)] {
-        exchange(&one, &mut one_inbox, &other, &mut other_inbox, channel, length).await?;
+        exchange(&one, &mut one_inbox, &other, &mut other_inbox, channel, vec![0; length]).await?;
         tokio::time::sleep(PAUSE).await;
         let before = loopback()?;
-        for _ in 0..frames {
-            exchange(&one, &mut one_inbox, &other, &mut other_inbox, channel, length).await?;
+        for number in 1..=frames {
+            // No byte repeats the last frame, so the transport can leave none out.
+            exchange(&one, &mut one_inbox, &other, &mut other_inbox, channel, vec![number as u8; length]).await?;
             tokio::time::sleep(PAUSE).await;
         }
         let after = loopback()?;
@@ -75,9 +76,8 @@ async fn exchange(
     other: &Transport,
     other_inbox: &mut Inbox,
     channel: Channel,
-    length: usize,
+    frame: Vec<u8>,
 ) -> Result<()> {
-    let frame = vec![0x5A; length];
     for (from, to, received) in [(one, other, other_inbox), (other, one, one_inbox)] {
         let to = Destination { key: Some(to.public()), addresses: vec![to.local_addr()] };
         from.send(&to, channel, frame.clone().into());

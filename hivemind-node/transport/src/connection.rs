@@ -15,6 +15,7 @@ use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 use super::acknowledgements::{extended_timeout, round_trip};
 use super::answer_check::AnswerCheck;
 use super::bulk::send_bulk;
+use super::compact_datagrams;
 use super::connection_table::{LastActivity, PeerConnection};
 use super::framing::{FrameError, read_bulk, read_ordered, write_ordered};
 use super::hello::{Hello, HelloError, WireVersions};
@@ -77,6 +78,7 @@ pub(super) struct EstablishedConnection {
     pub(super) connection: Connection,
     pub(super) peer: PublicKey,
     pub(super) instance: u64,
+    has_compact_datagrams: bool,
     send: SendStream,
     receive: RecvStream,
 }
@@ -120,7 +122,8 @@ pub(super) async fn exchange_hellos(connection: Connection, own_hello: &Hello) -
         return Err(ConnectionRefusal::OtherVersion);
     };
     tracing::debug!(peer = %connection.remote_address(), wire = version, ?features, "connected");
-    Ok(EstablishedConnection { connection, peer, instance, send, receive })
+    let has_compact_datagrams = features.iter().any(|feature| feature.as_str() == compact_datagrams::FEATURE);
+    Ok(EstablishedConnection { connection, peer, instance, has_compact_datagrams, send, receive })
 }
 
 fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVersions) {
@@ -174,7 +177,7 @@ pub fn is_other_ca_error(error: &ConnectionError) -> bool {
 
 /// Adds a connection to the table, sends the queued frames, and runs the connection in a new task.
 pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedConnection, is_outgoing: bool) {
-    let EstablishedConnection { connection, peer, instance, send, receive } = established;
+    let EstablishedConnection { connection, peer, instance, has_compact_datagrams, send, receive } = established;
     let (ordered, ordered_out) = queue(shared.settings.queue_bytes);
     let (bulk, bulk_out) = queue(shared.settings.queue_bytes);
     let connection = Arc::new(PeerConnection {
@@ -186,6 +189,8 @@ pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedCon
         bulk,
         superseded: Default::default(),
         last_activity: LastActivity::now(),
+        last_received: LastActivity::now(),
+        compact_datagrams: has_compact_datagrams.then(Mutex::default),
         meter: LinkMeter::default(),
         answers: Mutex::new(AnswerCheck::new()),
     });
@@ -257,6 +262,7 @@ async fn deliver_frame(shared: &Shared, connection: &PeerConnection, channel: Ch
     }
     shared.counters.received(channel, bytes.len());
     connection.last_activity.touch();
+    connection.last_received.touch();
     connection.meter.on_frame();
     let frame = TransportEvent::Frame { peer: connection.peer, source, channel, bytes };
     shared.inbox.put(frame).await.map_err(|_| ConnectionEnd::Close(CloseCode::Stopping))
@@ -264,7 +270,8 @@ async fn deliver_frame(shared: &Shared, connection: &PeerConnection, channel: Ch
 
 async fn receive_datagrams(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
     loop {
-        let Ok(bytes) = connection.quic.read_datagram().await else { return ConnectionEnd::Lost };
+        let Ok(datagram) = connection.quic.read_datagram().await else { return ConnectionEnd::Lost };
+        let Some(bytes) = connection.decode_datagram(datagram) else { continue };
         if let Err(end) = deliver_frame(shared, connection, Channel::Datagram, bytes).await {
             return end;
         }

@@ -16,6 +16,7 @@ use tokio::time::Instant;
 
 use super::acknowledgements::round_trip;
 use super::answer_check::AnswerCheck;
+use super::compact_datagrams::CompactDatagrams;
 use super::connection_priority::{PeerPriorities, PeerPriority, connection_to_close};
 use super::link_meter::LinkMeter;
 use super::send_queue::{FrameSender, PendingFrames};
@@ -46,6 +47,9 @@ pub(super) struct PeerConnection {
     /// Notified when another connection to the same peer is used instead.
     pub(super) superseded: Notify,
     pub(super) last_activity: LastActivity,
+    pub(super) last_received: LastActivity,
+    /// `None` if the peer does not support them.
+    pub(super) compact_datagrams: Option<Mutex<CompactDatagrams>>,
     pub(super) meter: LinkMeter,
     pub(super) answers: Mutex<AnswerCheck>,
 }
@@ -75,6 +79,17 @@ impl LastActivity {
 }
 
 impl PeerConnection {
+    pub(super) fn encode_datagram(&self, frame: &Bytes) -> Bytes {
+        let Some(compact) = &self.compact_datagrams else { return frame.clone() };
+        compact.lock().unwrap_or_else(PoisonError::into_inner).encode(frame)
+    }
+
+    /// `None`: the datagram counts as lost.
+    pub(super) fn decode_datagram(&self, datagram: Bytes) -> Option<Bytes> {
+        let Some(compact) = &self.compact_datagrams else { return Some(datagram) };
+        compact.lock().unwrap_or_else(PoisonError::into_inner).decode(&datagram)
+    }
+
     /// Whether the peer does not answer. Call this before each frame is sent.
     pub(super) fn is_silent(&self) -> bool {
         let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
@@ -235,8 +250,15 @@ impl ConnectionTable {
     /// with one connection.
     fn preferred(&self, peer: &PublicKey) -> Option<Arc<PeerConnection>> {
         let connections = self.peers.get(peer)?;
-        let prefers_outgoing = self.own_key < *peer;
-        connections.iter().find(|connection| connection.is_outgoing == prefers_outgoing).or(connections.first()).cloned()
+        if let [only] = &connections[..] {
+            return Some(only.clone());
+        }
+        let outgoing = connections.iter().find(|connection| connection.is_outgoing);
+        // After an outage, the peer may have given up a connection that still seems open here.
+        let incoming = connections.iter().filter(|connection| !connection.is_outgoing);
+        let incoming = incoming.min_by_key(|connection| connection.last_received.idle_time());
+        let preferred = if self.own_key < *peer { outgoing.or(incoming) } else { incoming.or(outgoing) };
+        preferred.cloned()
     }
 
     pub(super) fn is_connected(&self, target: &DialTarget) -> bool {

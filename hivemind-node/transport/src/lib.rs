@@ -15,6 +15,7 @@
 mod acknowledgements;
 mod answer_check;
 mod bulk;
+mod compact_datagrams;
 mod connection;
 mod connection_priority;
 mod connection_table;
@@ -58,7 +59,7 @@ pub use connection_table::SendOutcome;
 pub use hello::WireVersions;
 pub use inbox::{Inbox, TransportEvent};
 pub use partition_filter::PartitionFilter;
-pub use path_probe::has_small_mtu;
+pub use path_probe::{has_listener, has_small_mtu};
 pub use settings::{HandshakeLimit, TransportSettings};
 pub use stats::{ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats};
 pub use tls::{ENROLL_ALPN, IdentityError, peer_certificate, peer_public_key};
@@ -155,7 +156,7 @@ impl Transport {
         let own_key = identity.public();
         let shared = Arc::new(Shared {
             own_key,
-            hello: Hello { instance, wire: settings.wire, features: settings.features.clone() },
+            hello: Hello::new(instance, settings.wire, settings.features.clone()),
             address,
             socket,
             endpoint,
@@ -389,7 +390,7 @@ impl Shared {
     }
 
     fn send_datagram(&self, connection: &PeerConnection, bytes: Bytes) -> Result<(), DiscardReason> {
-        match connection.quic.send_datagram(bytes.clone()) {
+        match connection.quic.send_datagram(connection.encode_datagram(&bytes)) {
             Ok(()) => Ok(()),
             Err(SendDatagramError::ConnectionLost(_)) => Err(DiscardReason::Closed),
             Err(SendDatagramError::TooLarge | SendDatagramError::UnsupportedByPeer | SendDatagramError::Disabled) => {

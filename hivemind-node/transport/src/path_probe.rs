@@ -37,10 +37,14 @@ pub(super) async fn wait_for_path(socket: &ClosableSocket, address: SocketAddr) 
     }
 }
 
+/// Whether any node at `address` answers a socket that it has never sent to. Takes at most 1 s.
+pub async fn has_listener(address: SocketAddr) -> bool {
+    matches!(is_answered(address, SMALL, MTU_ATTEMPTS).await, Ok(true))
+}
+
 /// Whether small packets reach the node at `address`, but not the large ones of QUIC. Takes at most 3 s.
 pub async fn has_small_mtu(address: SocketAddr) -> bool {
-    matches!(is_answered(address, SMALL, MTU_ATTEMPTS).await, Ok(true))
-        && !is_answered(address, LARGE, 2 * MTU_ATTEMPTS).await.unwrap_or(false)
+    has_listener(address).await && !is_answered(address, LARGE, 2 * MTU_ATTEMPTS).await.unwrap_or(false)
 }
 
 async fn is_answered(address: SocketAddr, size: usize, attempts: u32) -> io::Result<bool> {

@@ -1,6 +1,7 @@
 //! TLS and QUIC configuration: TLS 1.3 with certificates on both sides, the ALPN protocols, and the QUIC limits.
 
 use std::sync::{Arc, PoisonError, RwLock};
+use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_pki::{NodeIdentity, ReloadablePeerVerifier, TlsVerifier, Validity};
@@ -30,6 +31,8 @@ pub(super) const CONNECTION_WINDOW: u32 = 4 << 20;
 /// Maximum size of unread datagrams, and of unsent ones, in bytes. The oldest are dropped.
 const DATAGRAM_BUFFER: usize = 256 << 10;
 const CONNECTION_ID_LEN: usize = 8;
+/// The time between searches for a larger MTU. On a path through a tunnel, each search loses three full packets in each direction.
+const MTU_SEARCH_INTERVAL: Duration = Duration::from_hours(6);
 
 /// Why an identity cannot be used.
 #[derive(Debug, Error)]
@@ -181,7 +184,7 @@ pub(super) fn protocol_of(connection: &quinn::Connection) -> Option<Protocol> {
 fn transport(settings: &TransportSettings) -> TransportConfig {
     let mut transport = TransportConfig::default();
     // With more than half of the range from 1,200 to 1,452 bytes, a new connection needs one probe of full size instead of four.
-    transport.mtu_discovery_config(Some(quinn::MtuDiscoveryConfig::default().minimum_change(127).clone()));
+    transport.mtu_discovery_config(Some(quinn::MtuDiscoveryConfig::default().minimum_change(127).interval(MTU_SEARCH_INTERVAL).clone()));
     let idle = IdleTimeout::try_from(settings.idle_timeout).expect("an idle timeout is far below 2^62 ms");
     transport
         .max_concurrent_uni_streams(VarInt::from_u32(MAX_STREAMS))
@@ -205,7 +208,7 @@ fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
     let seed = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, identity.keys().pkcs8()), b"hivemind stateless reset 1");
     let mut endpoint = EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref())));
     // Resets also answer path probes. After an outage, thousands of hosts wait for one, and the default allows 50 a second.
-    endpoint.min_reset_interval(std::time::Duration::from_micros(200));
+    endpoint.min_reset_interval(Duration::from_micros(200));
     endpoint.cid_generator(|| Box::new(RandomConnectionIds(SystemRandom::new())));
     endpoint
 }
@@ -224,7 +227,7 @@ impl ConnectionIdGenerator for RandomConnectionIds {
         CONNECTION_ID_LEN
     }
 
-    fn cid_lifetime(&self) -> Option<std::time::Duration> {
+    fn cid_lifetime(&self) -> Option<Duration> {
         None
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,6 +16,7 @@ use hivemind_node::transport::{
     BindError, ConnectionRefusal, DiscardReason, HandshakeLimit, Inbox, PeerPriority, SendOutcome, Transport, TransportEvent,
     TransportSettings, TransportStats,
 };
+use tokio::net::UdpSocket;
 
 /// Maximum time of each step.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -151,7 +153,7 @@ async fn a_silent_address_gets_small_probes_and_is_reached_when_it_returns() {
     let settings =
         TransportSettings { handshake_timeout: Duration::from_millis(200), backoff_max: Duration::ZERO, ..TransportSettings::default() };
     let a = start_at(loopback_address(), &identity(&ca), settings);
-    let silent = tokio::net::UdpSocket::bind(loopback_address()).await.unwrap();
+    let silent = UdpSocket::bind(loopback_address()).await.unwrap();
     let to = Destination { key: None, addresses: vec![silent.local_addr().unwrap()] };
     let dial = async {
         loop {
@@ -301,6 +303,80 @@ async fn a_connection_without_answers_is_given_up_long_before_its_idle_timeout()
         }
     };
     tokio::time::timeout(Duration::from_secs(30), disconnected).await.expect("the connection is closed");
+}
+
+/// A NAT between a client and one server.
+struct Nat {
+    inside: UdpSocket,
+    client: SocketAddr,
+    server: SocketAddr,
+    bytes: AtomicUsize,
+}
+
+impl Nat {
+    async fn between(client: &Peer, server: &Peer) -> Nat {
+        let inside = UdpSocket::bind(loopback_address()).await.unwrap();
+        Nat { inside, client: client.transport.local_addr(), server: server.transport.local_addr(), bytes: AtomicUsize::new(0) }
+    }
+
+    /// Passes packets through a new port until `work` is done. It drops those that came before.
+    async fn with_new_mapping(&self, work: impl Future<Output = ()>) {
+        let outside = UdpSocket::bind(loopback_address()).await.unwrap();
+        while self.inside.try_recv(&mut [0]).is_ok() {}
+        let pass = async |from: &UdpSocket, through: &UdpSocket, to: SocketAddr| {
+            let mut packet = [0; 1_500];
+            while let Ok(length) = from.recv(&mut packet).await {
+                self.bytes.fetch_add(length, Ordering::Relaxed);
+                through.send_to(&packet[..length], to).await.unwrap();
+            }
+        };
+        tokio::select! {
+            () = pass(&self.inside, &outside, self.server) => panic!("the inner socket has failed"),
+            () = pass(&outside, &self.inside, self.client) => panic!("the outer socket has failed"),
+            () = work => {}
+        }
+    }
+}
+
+/// Sends a datagram of 128 bytes in each direction.
+async fn probe(client: &mut Peer, server: &mut Peer, to: &Destination, number: u8) {
+    let mut frame = vec![7; 128];
+    frame[50] = number;
+    client.transport.send(to, Channel::Datagram, frame.clone().into());
+    while server.frame().await.2 != frame {}
+    let back = Destination { key: Some(client.transport.public()), addresses: Vec::new() };
+    server.transport.send(&back, Channel::Datagram, frame.clone().into());
+    assert_eq!(client.frame().await.2, frame);
+}
+
+#[tokio::test]
+async fn probes_through_a_nat_are_compact_and_outlast_a_new_mapping_and_an_outage() {
+    let ca = ca();
+    let mut ship = start(&ca);
+    let mut voter = start(&ca);
+    let nat = Nat::between(&ship, &voter).await;
+    let to = Destination { addresses: vec![nat.inside.local_addr().unwrap()], ..voter.destination() };
+    for _ in 0..2 {
+        nat.with_new_mapping(async {
+            for number in 0..250 {
+                probe(&mut ship, &mut voter, &to, number).await;
+            }
+        })
+        .await;
+    }
+    let bytes_per_frame = nat.bytes.load(Ordering::Relaxed) / 1_000;
+    assert!(bytes_per_frame < 128, "{bytes_per_frame}");
+    assert_eq!(voter.transport.stats().accepted, 1);
+
+    // Only the ship notices the outage, so the voter keeps the old connection.
+    let outage = async {
+        while tokio::time::timeout(Duration::from_millis(100), ship.incoming.recv()).await.is_err() {
+            ship.transport.send(&to, Channel::Datagram, Bytes::from_static(b"lost"));
+        }
+    };
+    tokio::time::timeout(TIMEOUT, outage).await.expect("the ship gives the connection up");
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    nat.with_new_mapping(probe(&mut ship, &mut voter, &to, 0)).await;
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ pub(super) fn by_view(view: watch::Receiver<Option<Arc<View>>>) -> impl Fn(&Publ
 
 fn priority(view: &View, peer: &PublicKey) -> PeerPriority {
     let Some(member) = view.cluster_state.member_by_key(peer) else { return PeerPriority::Unknown };
-    if member.is_behind_nat() {
+    if !view.cluster_state.can_connect(view.node, member.node) {
         return PeerPriority::BehindNat;
     }
     let home = view.cluster_state.neighborhood_of(view.node);
