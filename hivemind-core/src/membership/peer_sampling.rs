@@ -2,7 +2,7 @@
 //!
 //! A node knows the members of its own neighborhood from the event log. It learns of others by peer sampling (Jelasity et
 //! al., 2007): it asks each remote peer in turn for a *sample*, a few random members, and sends one itself. Connections
-//! are expensive, so a remote peer stays. Only one answer in eight replaces it with a candidate, and so do two requests
+//! are expensive, so a remote peer stays. Only one answer in 32 replaces it with a candidate, and so do two requests
 //! without an answer. A node without remote peers asks a voter, because voters know all members.
 //!
 //! A sample is not signed. Ids of nodes that are not members are ignored. If this node has the [`MemberInfo`] of a
@@ -28,8 +28,8 @@ const SAMPLE_SIZE: usize = 4;
 const ADDRESSES_PER_PEER: usize = 4;
 /// The maximum number of members that are kept to replace a remote peer.
 const MAX_CANDIDATES: usize = 5;
-/// One answer in this many replaces the remote peer that sent it with a candidate.
-const REPLACE_ONE_IN: u64 = 8;
+/// One answer in this many replaces the remote peer that sent it with a candidate. The handshake costs as much as 15 exchanges of samples.
+const REPLACE_ONE_IN: u64 = 32;
 
 /// The state of the current request for a sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //!
 //! Each node checks whether its machine still has its addresses. Voters also check whether each member answers at them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Duration;
@@ -10,6 +10,7 @@ use std::time::Duration;
 use hivemind_core::ids::{NodeId, PublicKey};
 use hivemind_core::problem::ProblemKind;
 use hivemind_net::{is_local_address, is_private};
+use hivemind_transport::has_listener;
 use tokio::time::sleep;
 
 use crate::enroll::answers_at;
@@ -39,6 +40,8 @@ impl AddressMonitor {
         let mut failures: BTreeMap<NodeId, u32> = BTreeMap::new();
         let mut own = OwnAddresses::default();
         let mut known: Option<BTreeMap<NodeId, Vec<SocketAddr>>> = None;
+        // The members that have proved their key at their known addresses.
+        let mut verified = BTreeSet::new();
         loop {
             tokio::select! {
                 () = sleep(CHECK_INTERVAL) => {}
@@ -60,14 +63,16 @@ impl AddressMonitor {
             let is_checked = |node: &NodeId| {
                 *node != view.node
                     && state.is_member(*node)
-                    && !state.is_behind_nat(*node)
+                    && state.can_connect(view.node, *node)
+                    && !view.has_failed(*node)
                     && !view.unreachable.contains(node)
                     && state.restarting_until(*node).is_none()
             };
             failures.retain(|node, _| state.is_voter(view.node) && is_checked(node));
             if state.is_voter(view.node) && failures.len() < MAX_SILENT {
                 let members = state.members();
-                let next = members.range((Excluded(last), Unbounded)).chain(members.iter()).find(|(_, member)| !member.is_behind_nat());
+                let next =
+                    members.range((Excluded(last), Unbounded)).chain(members.iter()).find(|(node, _)| state.can_connect(view.node, **node));
                 last = next.map_or(NodeId::NONE, |(node, _)| *node);
                 if is_checked(&last) {
                     failures.entry(last).or_default();
@@ -78,6 +83,7 @@ impl AddressMonitor {
                 let members = || state.members().values();
                 let known = known.get_or_insert_with(|| members().map(|member| (member.node, member.addresses.clone())).collect());
                 known.retain(|node, addresses| state.member(*node).is_some_and(|member| member.addresses == *addresses));
+                verified.retain(|node| known.contains_key(node));
                 let new = members().filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
                 for member in new.take(MAX_SILENT.saturating_sub(failures.len())).collect::<Vec<_>>() {
                     known.insert(member.node, member.addresses.clone());
@@ -87,7 +93,10 @@ impl AddressMonitor {
             let mut problems = Vec::new();
             for node in failures.keys().copied().collect::<Vec<_>>() {
                 let Some(member) = state.member(node) else { continue };
-                if self.answers(&member.addresses, member.key).await {
+                // A handshake costs fifty times the bytes of a probe.
+                let still_listens = verified.remove(&node) && has_any_listener(&member.addresses).await;
+                if still_listens || self.answers(&member.addresses, member.key).await {
+                    verified.insert(node);
                     failures.remove(&node);
                     continue;
                 }
@@ -127,4 +136,13 @@ impl AddressMonitor {
         }
         false
     }
+}
+
+async fn has_any_listener(addresses: &[SocketAddr]) -> bool {
+    for address in addresses {
+        if has_listener(*address).await {
+            return true;
+        }
+    }
+    false
 }
