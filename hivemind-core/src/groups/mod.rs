@@ -589,6 +589,15 @@ impl Groups {
         }
     }
 
+    /// Ends the watches at a voter whose connection is lost.
+    pub(crate) fn abandon_watches(&mut self, voter: NodeId) {
+        for (&id, group) in &mut self.groups {
+            if group.requests.reads.on_disconnected(voter) {
+                self.changed.insert(id);
+            }
+        }
+    }
+
     /// Handles a lost connection.
     pub(crate) fn handle_unreachable(&mut self, node: NodeId) {
         for id in self.groups.keys().copied().collect::<Vec<_>>() {

@@ -1,6 +1,7 @@
 //! Passes the requests to one group between the driver, the channel and the replica of this node.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_records::query_queue::{Asker, MAX_WAITING};
@@ -9,8 +10,8 @@ use imbl::OrdMap;
 use super::GroupsOutput;
 use super::admission::Inquiry;
 use super::channel::{
-    self, BatchMessage, BatchOutcome, ChannelMessage as _, Incoming, Lane, Query, ReadOutput, Readers, Reads, Request, Response, Status,
-    VoterChoice, Voters, WriteOutput, Writes,
+    self, BatchMessage, BatchOutcome, ChannelMessage as _, HeldWatches, Incoming, Lane, Query, ReadOutput, Readers, Reads, Request,
+    Response, Status, VoterChoice, Voters, WriteOutput, Writes,
 };
 use super::replica::ReplicaInput;
 use super::worker::LentReplica;
@@ -75,8 +76,9 @@ impl Place<'_> {
 #[derive(Default)]
 pub(super) struct Requests {
     pub(super) writes: Writes,
-    reads: Reads,
+    pub(super) reads: Reads,
     readers: Readers,
+    watches: HeldWatches,
     choice: VoterChoice,
     confirmations: GroupClient<(), (), Confirmation>,
     /// Linearizable queries that wait until the next confirmation starts. One serves all of them.
@@ -162,10 +164,34 @@ impl Requests {
                 let statuses = self.readers.statuses(id, numbers, place.replica.status.time_without_leader(now), now);
                 Response::QueryStatuses { statuses, lane }.send(place.group, id, id.node, ctx);
             }
+            Request::Watch { number, query } => self.start_watch(id, number, query, place, ctx),
+            Request::EndWatch(counter) => self.watches.end(ProposalId { counter, ..id }),
             Request::Receipt(bytes) => self.readers.on_receipt(id, bytes, now),
             Request::Batch { .. } | Request::Compressed { .. } | Request::AboutBatch(_) => {
                 debug_assert!(false, "these are for the replica")
             }
+        }
+    }
+
+    fn start_watch(&mut self, reader: ProposalId, number: u64, query: GroupRequest, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        let id = ProposalId { counter: number, ..reader };
+        let mut opened = vec![(number, Query { request: query.clone(), is_linearizable: false })];
+        self.readers.open(place.group, reader, &mut opened, ctx);
+        let is_held = !opened.is_empty() && self.watches.hold(id, query.clone(), ctx.now.time);
+        let status = if is_held { Status::Working { idle: Duration::ZERO } } else { Status::Missing };
+        Response::QueryStatuses { statuses: vec![(number, status)], lane: Lane::Fast }.send(place.group, id, id.node, ctx);
+        if !opened.is_empty() {
+            self.ask_replica(Asker::Node(id), query, place, ctx);
+        }
+    }
+
+    fn answer_watch(&mut self, id: ProposalId, answer: Option<Bytes>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        // A voter that is cut off would never have news.
+        let answer = answer.filter(|_| place.can_decide(ctx));
+        self.readers.keep(id, ctx.now.time);
+        match self.watches.on_answer(id, answer.as_deref(), ctx) {
+            Some(next) => self.ask_replica(Asker::Node(id), next, place, ctx),
+            None => self.answer(Asker::Node(id), answer, place, ctx),
         }
     }
 
@@ -257,6 +283,7 @@ impl Requests {
     pub(super) fn answer(&mut self, asker: Asker, answer: Option<Bytes>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
         match asker {
             Asker::Driver(request) => place.outputs.push_back(GroupsOutput::Answer { request, answer }),
+            Asker::Node(id) if self.watches.contains(id) => self.answer_watch(id, answer, place, ctx),
             Asker::Node(id) => {
                 if let Err(answer) = self.readers.answer(id, answer, ctx.now.time) {
                     place.send(id.node, GroupMessage::Answer { id, answer }, ctx);
@@ -311,6 +338,7 @@ impl Requests {
             self.ask_replica(Asker::Node(id), query, place, ctx);
         }
         self.readers.flush(place.group, ctx);
+        self.watches.send_reminders(place.group, ctx);
         self.send_confirmations(place, ctx);
     }
 
@@ -373,7 +401,7 @@ impl Requests {
             self.answer(asker, None, place, ctx);
         }
         self.writes.give_up();
-        self.reads.give_up();
+        self.reads.give_up(ctx.now.time);
         self.route_outputs(place, ctx);
         self.readers.flush(place.group, ctx);
     }

@@ -218,6 +218,7 @@ impl Machine {
                 let node = member_with_key(&peer);
                 if let Some(node) = node {
                     self.membership.handle_disconnected(node, &mut context!(self));
+                    self.groups.abandon_watches(node);
                 }
                 if let Some((control, node)) = self.control.as_mut().zip(node) {
                     control.handle_unreachable(node);

@@ -269,13 +269,13 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
             attempts.sent_as_voter = true;
             return Some((RequestTarget::OwnVoter, request));
         };
-        // Ask each voter once, the probable leader first.
+        // Ask each voter once, the probable leader first. A ship has a connection only to its home voter.
         if voters.iter().all(|voter| attempts.asked_voters.contains(voter)) {
             attempts.asked_voters.clear();
         }
         let remaining: Vec<NodeId> = voters.into_iter().filter(|voter| !attempts.asked_voters.contains(voter)).collect();
-        let leader = self.leader_hint.filter(|hint| remaining.contains(hint));
-        let voter = leader.or_else(|| ctx.rng.sample(&remaining, 1).pop())?;
+        let preferred = [ctx.timers.links.home_voter, self.leader_hint].into_iter().flatten().find(|voter| remaining.contains(voter));
+        let voter = preferred.or_else(|| ctx.rng.sample(&remaining, 1).pop())?;
         attempts.asked_voters.push(voter);
         // The timers are set for the earlier times, and then again for these.
         let round_trip = ctx.link(voter).round_trip;

@@ -50,6 +50,13 @@ pub(crate) enum Request {
         batch: Batch,
         bytes: usize,
     },
+    /// A query that the voter repeats until it has news. The voter confirms it with a status. Needs the feature `sites`, like the next variant.
+    Watch {
+        number: u64,
+        query: GroupRequest,
+    },
+    /// The answer to this watch has arrived, or is not wanted any more.
+    EndWatch(u64),
 }
 
 /// From a voter to the node that has asked. Add variants at the end.
@@ -158,7 +165,12 @@ impl ChannelMessage for Request {
     fn lane(&self) -> Lane {
         match self {
             Request::AboutBatch(BatchInquiry { lane, .. }) | Request::AboutQueries { lane, .. } => *lane,
-            Request::Batch { .. } | Request::Compressed { .. } | Request::Queries(_) | Request::Receipt(_) => Lane::Fast,
+            Request::Batch { .. }
+            | Request::Compressed { .. }
+            | Request::Queries(_)
+            | Request::Receipt(_)
+            | Request::Watch { .. }
+            | Request::EndWatch(_) => Lane::Fast,
         }
     }
 

@@ -6,12 +6,13 @@
 //! | side | commands | queries |
 //! |---|---|---|
 //! | the node that asks | [`Writes`] | [`Reads`] |
-//! | the voters | [`DuplicateFilter`] | [`Readers`] |
+//! | the voters | [`DuplicateFilter`] | [`Readers`], [`HeldWatches`] |
 
 mod batch;
 mod delivery;
 mod duplicates;
 mod gathering;
+mod held_watches;
 mod items;
 mod message;
 mod readers;
@@ -19,11 +20,13 @@ mod reads;
 #[cfg(test)]
 mod tests;
 mod voter_choice;
+mod watches;
 mod writes;
 
 pub(super) use batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, Outcomes};
 pub(super) use delivery::MAX_REQUEST_TIME;
 pub(super) use duplicates::{DuplicateFilter, Seen};
+pub(super) use held_watches::HeldWatches;
 pub(super) use items::{Item, ItemWriter};
 pub(super) use message::{BatchInquiry, BatchMessage, ChannelMessage, Incoming, Lane, Query, Request, Response, Status, wrap};
 pub(super) use readers::Readers;

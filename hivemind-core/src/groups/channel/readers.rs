@@ -136,6 +136,13 @@ impl Readers {
         }
     }
 
+    /// Keeps the reader of a watch, which sends no inquiries.
+    pub(crate) fn keep(&mut self, query: ProposalId, now: Time) {
+        if let Some(reader) = self.readers.get_mut(&reader_of(query)) {
+            reader.heard_at = now;
+        }
+    }
+
     /// Takes the answer of the replica.
     ///
     /// # Errors

@@ -12,6 +12,7 @@ use super::delivery::{Delivery, Finding, Step};
 use super::gathering::Gathering;
 use super::message::{ChannelMessage as _, Lane, MAX_INQUIRED, Query, Request, Status, own_id, take_frame};
 use super::voter_choice::Voters;
+use super::watches::{WatchOutput, Watches};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId, RequestId};
@@ -63,12 +64,19 @@ pub(crate) struct Reads {
     gathering: Gathering,
     gathering_end: NextCheck,
     next_check: NextCheck,
+    watches: Watches,
     outputs: VecDeque<ReadOutput>,
 }
 
 impl Reads {
     /// The answer follows once. `failed` is a voter that could not answer.
     pub(crate) fn ask(&mut self, request: RequestId, query: Query, failed: Option<NodeId>, now: Time) {
+        if query.is_linearizable || !self.watches.join(request, &query.request, now) {
+            self.open_query(request, query, failed, now);
+        }
+    }
+
+    fn open_query(&mut self, request: RequestId, query: Query, failed: Option<NodeId>, now: Time) {
         if query.is_linearizable {
             self.gathering.on_call();
         }
@@ -79,6 +87,23 @@ impl Reads {
         self.open.insert(self.last_number, OpenQuery { request, query, delivery });
     }
 
+    fn route_watch_outputs(&mut self, now: Time) {
+        while let Some(output) = self.watches.outputs.pop_front() {
+            match output {
+                WatchOutput::Answer { request, answer } => self.outputs.push_back(ReadOutput::Answer { request, answer }),
+                WatchOutput::Ask { request, query, failed } => {
+                    self.open_query(request, Query { request: query, is_linearizable: false }, failed, now)
+                }
+            }
+        }
+    }
+
+    /// A voter may have restarted, or its answers may be lost. Returns whether readers must ask again.
+    pub(crate) fn on_disconnected(&mut self, node: NodeId) -> bool {
+        self.watches.abandon(|voter| voter == node);
+        !self.watches.outputs.is_empty()
+    }
+
     pub(crate) fn poll_output(&mut self) -> Option<ReadOutput> {
         self.outputs.pop_front()
     }
@@ -86,6 +111,8 @@ impl Reads {
     /// Sends what is due, and gives up what has made no progress for too long.
     pub(crate) fn poll(&mut self, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
+        self.watches.poll(&mut self.last_number, voters, ctx);
+        self.route_watch_outputs(now);
         self.gathering_end.take_due(now);
         if self.next_check.take_due(now) {
             for (_, OpenQuery { request, query, .. }) in self.open.extract_if(.., |_, open| open.delivery.is_over(ctx)) {
@@ -163,6 +190,9 @@ impl Reads {
 
     /// Handles the answer to a query of this process. `None`: the voter cannot answer now.
     pub(crate) fn on_answer(&mut self, from: NodeId, number: u64, answer: Option<Bytes>, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+        if !self.open.contains_key(&number) {
+            return self.watches.on_answer(from, number, answer, voters, ctx);
+        }
         let Some(answer) = answer else {
             if let Some(open) = self.open.get_mut(&number).filter(|open| open.delivery.is_at(from)) {
                 voters.choice.on_refusal(from);
@@ -175,6 +205,8 @@ impl Reads {
         if query.is_linearizable {
             voters.choice.reader = Some(from);
             self.gathering.on_answer(ctx.now.time);
+        } else {
+            self.watches.prepare(&query.request, &answer, from, voters, ctx);
         }
         self.outputs.push_back(ReadOutput::Answer { request, answer });
     }
@@ -189,6 +221,7 @@ impl Reads {
     ) {
         let mut outgoing = Outgoing::default();
         for (number, status) in statuses {
+            self.watches.on_status(from, number, status, ctx);
             let Some(open) = self.open.get_mut(&number).filter(|open| open.delivery.is_at(from)) else { continue };
             match open.delivery.on_status(status, lane, ctx) {
                 Finding::Nothing => {}
@@ -204,7 +237,9 @@ impl Reads {
     }
 
     /// Ends all queries, because the group has ended.
-    pub(crate) fn give_up(&mut self) {
+    pub(crate) fn give_up(&mut self, now: Time) {
+        self.watches.abandon(|_| true);
+        self.route_watch_outputs(now);
         for OpenQuery { request, query, .. } in std::mem::take(&mut self.open).into_values() {
             self.outputs.push_back(ReadOutput::Expired { request, query });
         }

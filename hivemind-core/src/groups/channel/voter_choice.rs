@@ -60,8 +60,17 @@ impl Voters<'_> {
         candidates().filter(|voter| *voter > failed).min().or_else(|| candidates().min())
     }
 
+    fn avoided(&self, now: Time) -> Option<NodeId> {
+        self.choice.silent.filter(|(_, since)| now.since(*since) < AVOIDANCE).map(|(voter, _)| voter)
+    }
+
+    /// On a ship, any other voter ashore costs a new connection.
+    fn home_voter(&self, ctx: &Context<'_>) -> Option<NodeId> {
+        self.if_member(ctx.timers.links.home_voter, ctx.node).filter(|voter| Some(*voter) != self.avoided(ctx.now.time))
+    }
+
     fn any(&self, ctx: &mut Context<'_>) -> Option<NodeId> {
-        let avoided = self.choice.silent.filter(|(_, since)| ctx.now.time.since(*since) < AVOIDANCE).map(|(voter, _)| voter);
+        let avoided = self.avoided(ctx.now.time);
         let candidates: Vec<NodeId> = self.others(ctx.node).filter(|voter| Some(*voter) != avoided).collect();
         ctx.rng.sample(&candidates, 1).pop().or_else(|| self.others(ctx.node).next())
     }
@@ -75,6 +84,9 @@ impl Voters<'_> {
         if self.can_decide {
             // During an election, the own replica refuses at once. Then the batch is certainly not in a log.
             return self.leader.or(Some(ctx.node));
+        }
+        if let Some(home_voter) = self.home_voter(ctx).filter(|_| failed.is_none()) {
+            return Some(home_voter);
         }
         let other = match (self.if_member(self.choice.leader, ctx.node), failed) {
             (Some(leader), _) => Some(leader),
@@ -90,6 +102,6 @@ impl Voters<'_> {
             return Some(ctx.node);
         }
         let hint = self.choice.leader.or(self.choice.reader.filter(|_| is_linearizable));
-        self.if_member(hint, ctx.node).or_else(|| self.any(ctx))
+        self.home_voter(ctx).or_else(|| self.if_member(hint, ctx.node)).or_else(|| self.any(ctx))
     }
 }

@@ -9,7 +9,7 @@ use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, No
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::GroupId;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::RECORDS_2;
@@ -250,9 +250,16 @@ async fn ask_voters(
     let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode_exact(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
     match codec::decode::<RegionAnswer, MAX_ANSWER_BYTES>(&answer) {
+        // The voter has waited for the stream, and the reader will ask again.
+        Ok(missing @ RegionAnswer::Refused(RegionError::NoSuchStream { .. })) if waits_for_stream_aboard(node, query) => Ok(missing),
         // The voter may not know yet what was created just now.
         Ok(RegionAnswer::Refused(_)) if !is_linearizable => Box::pin(ask_voters(node, client, query, Consistency::Latest)).await,
         Ok(answer) => Ok(answer),
         Err(_) => Err(ClientError::Unsupported),
     }
+}
+
+fn waits_for_stream_aboard(node: &NodeHandle, query: &RegionQuery) -> bool {
+    matches!(query, RegionQuery::Records { from: ReadStart::Newest, wait: true, .. })
+        && node.view().is_some_and(|view| view.cluster_state.is_aboard(view.node))
 }

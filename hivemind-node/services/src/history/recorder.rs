@@ -27,6 +27,9 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// How often another node asks the voters for the problems.
 const REMOTE_INTERVAL: Duration = Duration::from_secs(15);
 
+/// The same on a ship, where each list crosses the link ashore.
+const SHIP_INTERVAL: Duration = Duration::from_mins(10);
+
 /// Whether a member has the role `observer`. Its journal has all kinds of entries.
 pub fn is_observer(member: &MemberInfo) -> bool {
     member.roles.iter().any(|role| role.name.as_str() == "observer")
@@ -116,8 +119,12 @@ async fn follow_problems(node: &NodeHandle, history: &History) {
                 unknown.insert(member.to_string());
             }
         }
-        let is_voter = node.view().is_some_and(|view| view.cluster_state.is_voter(view.node));
-        sleep(if is_voter { INTERVAL } else { REMOTE_INTERVAL }).await;
+        let interval = match node.view() {
+            Some(view) if view.cluster_state.is_voter(view.node) => INTERVAL,
+            Some(view) if view.cluster_state.is_aboard(view.node) => SHIP_INTERVAL,
+            _ => REMOTE_INTERVAL,
+        };
+        sleep(interval).await;
     }
 }
 

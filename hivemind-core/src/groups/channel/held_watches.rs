@@ -1,0 +1,109 @@
+//! On a voter: repeats the waits of ships until there is news. Each repetition is an ordinary query, with the rights of that moment.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hivemind_records::query_queue::QUERY_WAIT;
+use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery};
+
+use super::message::{ChannelMessage as _, Lane, Response, Status};
+use crate::context::Context;
+use crate::ids::{GroupId, ProposalId};
+use crate::message::GroupRequest;
+use crate::raft::client::NextCheck;
+use crate::time::Time;
+use crate::wire::codec;
+
+/// After this time, a watch gets its idle answer. The ship may be gone.
+pub(super) const WATCH_TIME: Duration = Duration::from_mins(10);
+/// Further watches end like ordinary queries.
+const MAX_WATCHES: usize = 65_536;
+/// A ship would take a lost answer for a lack of news. So it gets reminders until it confirms the end, or must have noticed the outage.
+const REMINDERS: u32 = 8;
+const REMINDER_INTERVAL: Duration = Duration::from_secs(5);
+/// The maximum size of a query that waits, and of an idle answer, in bytes.
+const MAX_BYTES: usize = 8 << 10;
+
+/// The query with which a reader goes on waiting after this answer. `None` if the query does not wait, or the answer has news.
+pub(super) fn next_wait(query: &GroupRequest, answer: &[u8]) -> Option<GroupRequest> {
+    let mut next = codec::decode::<RegionQuery, MAX_BYTES>(&query.body).ok()?;
+    match (&mut next, codec::decode::<RegionAnswer, MAX_BYTES>(answer).ok()?) {
+        (
+            RegionQuery::Records { from: ReadStart::After(position), wait: true, .. },
+            RegionAnswer::Records { records, through, has_gap: false, has_more: false },
+        ) if records.is_empty() => *position = through,
+        (RegionQuery::Records { from: ReadStart::Newest, wait: true, .. }, RegionAnswer::Refused(RegionError::NoSuchStream { .. })) => {}
+        (RegionQuery::ConsumerReady { scan, .. }, RegionAnswer::Ready { has_records: false, scan: scanned, .. }) => *scan = scanned,
+        _ => return None,
+    }
+    Some(GroupRequest { body: codec::encode(&next).into(), credential: query.credential.clone() })
+}
+
+struct HeldWatch {
+    query: GroupRequest,
+    started_at: Time,
+    asked_at: Time,
+}
+
+#[derive(Default)]
+pub(crate) struct HeldWatches {
+    held: BTreeMap<ProposalId, HeldWatch>,
+    /// The watches that are answered, with the number of rounds of reminders since.
+    unconfirmed: BTreeMap<ProposalId, u32>,
+    next_round: NextCheck,
+}
+
+impl HeldWatches {
+    /// Call this before the replica gets the query. Returns whether there is room.
+    pub(crate) fn hold(&mut self, id: ProposalId, query: GroupRequest, now: Time) -> bool {
+        let has_room = self.held.len() + self.unconfirmed.len() < MAX_WATCHES;
+        if has_room {
+            self.held.insert(id, HeldWatch { query, started_at: now, asked_at: now });
+        }
+        has_room
+    }
+
+    pub(crate) fn contains(&self, id: ProposalId) -> bool {
+        self.held.contains_key(&id)
+    }
+
+    /// Returns the next query for the replica. `None`: the ship gets this answer.
+    pub(crate) fn on_answer(&mut self, id: ProposalId, answer: Option<&[u8]>, ctx: &mut Context<'_>) -> Option<GroupRequest> {
+        let now = ctx.now.time;
+        let watch = self.held.get_mut(&id)?;
+        // To repeat a query that has not waited would be a busy loop.
+        let may_repeat = now.since(watch.asked_at) >= QUERY_WAIT / 2 && now.since(watch.started_at) < WATCH_TIME;
+        if may_repeat && let Some(next) = answer.and_then(|answer| next_wait(&watch.query, answer)) {
+            watch.query = next.clone();
+            watch.asked_at = now;
+            return Some(next);
+        }
+        self.held.remove(&id);
+        self.unconfirmed.insert(id, 0);
+        self.next_round.set(now + REMINDER_INTERVAL, ctx);
+        None
+    }
+
+    pub(crate) fn end(&mut self, id: ProposalId) {
+        self.held.remove(&id);
+        self.unconfirmed.remove(&id);
+    }
+
+    pub(crate) fn send_reminders(&mut self, group: GroupId, ctx: &mut Context<'_>) {
+        if !self.next_round.take_due(ctx.now.time) {
+            return;
+        }
+        for (id, rounds) in &mut self.unconfirmed {
+            // The first round may come just after the answer.
+            if *rounds > 0 {
+                let statuses = vec![(id.counter, Status::Missing)];
+                Response::QueryStatuses { statuses, lane: Lane::BehindBulk }.send(group, *id, id.node, ctx);
+            }
+            *rounds += 1;
+        }
+        self.unconfirmed.retain(|_, rounds| *rounds <= REMINDERS);
+        if !self.unconfirmed.is_empty() {
+            self.next_round.set(ctx.now.time + REMINDER_INTERVAL, ctx);
+        }
+    }
+}
