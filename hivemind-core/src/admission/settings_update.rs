@@ -1,6 +1,6 @@
 //! Tells the cluster which roles, vote and features this node has now, if that differs from its membership.
 //!
-//! The cluster may refuse a role or the vote, because the host was not admitted for it. The node then announces the rest, shows the
+//! The cluster may refuse a role, the vote or the site, because the host was not admitted for it. The node then announces the rest, shows the
 //! difference as a problem, and tries again from time to time: an operator may have allowed it since.
 
 use std::collections::BTreeSet;
@@ -14,6 +14,7 @@ use crate::wire::command::Refusal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::region::RegionName;
+use crate::wire::site::{Location, SiteName};
 
 /// The cluster may not have applied a proposal before this time is over.
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(2);
@@ -30,6 +31,12 @@ pub(super) struct SettingsUpdate {
     refused_roles: BTreeSet<SectionKind>,
     /// Whether it refused the change of the vote.
     is_vote_refused: bool,
+    /// Whether it refused the change of the site.
+    is_site_refused: bool,
+    /// The site that the last such refusal named.
+    fixed_site: Option<SiteName>,
+    /// The site in the settings.
+    wanted_site: Option<SiteName>,
 }
 
 impl SettingsUpdate {
@@ -43,6 +50,7 @@ impl SettingsUpdate {
         if self.refused_at.is_some_and(|refused_at| now.since(refused_at) >= REFUSED_RETRY) {
             self.refused_roles.clear();
             self.is_vote_refused = false;
+            self.is_site_refused = false;
         }
         // The member keeps what it had instead of a refused change.
         let known = |name: &SectionKind| member.roles.iter().find(|role| role.name == *name);
@@ -50,12 +58,16 @@ impl SettingsUpdate {
             |role: &RoleSpec| if self.refused_roles.contains(&role.name) { known(&role.name).cloned() } else { Some(role.clone()) };
         let roles: Vec<RoleSpec> = own.profile.roles.iter().filter_map(admitted).collect();
         let voter_eligible = if self.is_vote_refused { member.voter_eligible } else { own.profile.voter_eligible };
-        let features = &ctx.settings.features;
-        if (&member.roles, member.voter_eligible, &member.features) == (&roles, voter_eligible, features) {
+        let mut features = ctx.settings.features.clone();
+        self.wanted_site = ctx.settings.location().map(|location| location.site);
+        if self.is_site_refused {
+            Location::declare(Location::declared_in(&member.features).as_ref(), &mut features);
+        }
+        if (&member.roles, member.voter_eligible, &member.features) == (&roles, voter_eligible, &features) {
             return None;
         }
         self.next_at = now + PROPOSAL_INTERVAL;
-        Some(ControlOperation::UpdateMember { node, roles, voter_eligible, features: features.clone() })
+        Some(ControlOperation::UpdateMember { node, roles, voter_eligible, features })
     }
 
     /// The cluster refused a proposal of this node.
@@ -65,7 +77,11 @@ impl SettingsUpdate {
                 self.refused_roles.insert(role);
             }
             Refusal::VoterNotAdmitted | Refusal::LastVoter { .. } => self.is_vote_refused = true,
-            _ => return,
+            other => {
+                let Some(site) = other.fixed_site() else { return };
+                self.fixed_site = Some(site);
+                self.is_site_refused = true;
+            }
         }
         self.refused_at = Some(now);
         self.next_at = now;
@@ -74,6 +90,22 @@ impl SettingsUpdate {
     /// What the cluster does not admit, and what to do.
     pub(super) fn problem(&self, profile: &NodeProfile, member: &MemberInfo) -> Option<String> {
         self.refused_at?;
+        self.site_problem(member).or_else(|| Self::role_problem(profile, member))
+    }
+
+    fn site_problem(&self, member: &MemberInfo) -> Option<String> {
+        let wanted = self.wanted_site.as_ref().map(SiteName::as_str);
+        let fixed = self.fixed_site.as_ref().filter(|_| wanted != member.site())?;
+        let setting = wanted.map_or_else(|| "no site".to_owned(), |site| format!("the site {site}"));
+        let option = wanted.map_or_else(|| "--any-site".to_owned(), |site| format!("--site {site}"));
+        Some(format!(
+            "the settings of this host have {setting}, but it is admitted only for the site {fixed}; set `site = \"{fixed}\"`, and restart it. \
+             If it has moved, run on a voter: hivemind member set {} {option}",
+            member.name
+        ))
+    }
+
+    fn role_problem(profile: &NodeProfile, member: &MemberInfo) -> Option<String> {
         let name_of = |role: &RoleSpec| match RegionName::of_role(&role.name) {
             Some(region) => format!("the region {region}"),
             None => format!("the role {}", role.name),

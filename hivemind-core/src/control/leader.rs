@@ -15,6 +15,7 @@ use super::other_voters::OtherVoters;
 use super::output::ControlOutput;
 use super::proposal_checks::{ended_membership, refusal};
 use super::region_planner::RegionPlanner;
+use super::uptimes::Uptimes;
 use super::voter_planner::{Step, VoterPlanner};
 use crate::context::Context;
 use crate::frame::{Channel, LeaderHeartbeat};
@@ -43,6 +44,7 @@ pub(super) struct Leader {
     pub(super) failure_reports: FailureReports,
     pub(super) follower_health: FollowerHealth,
     downtimes: Downtimes,
+    uptimes: Uptimes,
     maintenance: Maintenance,
     /// The members whose voting status the last proposed configuration change affects.
     changing_voters: BTreeSet<NodeId>,
@@ -67,6 +69,7 @@ impl Leader {
         self.review_needed = true;
         self.follower_health.reset(ctx.now.time);
         self.downtimes = Downtimes::default();
+        self.uptimes = Uptimes::default();
         self.arm_heartbeat_timer(ctx);
         self.arm_review_timer(ctx);
     }
@@ -158,8 +161,8 @@ impl Leader {
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<Refusal> {
         let state = &group.state().filter(|_| !self.irreplaceable.contains(&node))?.cluster_state;
         state.regions().values().filter(|region| region.voters.contains(&node)).find_map(|region| {
-            let (name, role) = (&region.name, region.name.role());
-            let is_alone = || state.members().values().all(|other| other.node == node || !other.performs(role.as_str()));
+            let name = &region.name;
+            let is_alone = || state.hosts_of_region(region).all(|other| other == node || !state.can_vote_together(node, other));
             let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
                 Some(_) => format!("run `hivemind region recover {name}` on it, and let another host take part"),
                 None if region.voters.len() == 1 && is_alone() => "let another host take part".to_owned(),
@@ -266,7 +269,9 @@ impl Leader {
         self.yield_if_always_late(group, ctx);
         let failed: BTreeSet<NodeId> = review.failed.iter().map(|member| member.suspect).collect();
         if let Some(state) = group.state() {
-            self.downtimes.update(state, &self.failure_reports.suspects(state), ctx.now.time);
+            let suspects = self.failure_reports.suspects(state);
+            self.downtimes.update(state, &suspects, ctx.now.time);
+            self.uptimes.update(&state.cluster_state, &suspects, ctx.now.time);
         }
         let has_changed_voters = self.change_voters(&failed, group, ctx);
         let has_changed_regions = self.change_regions(&failed, group, ctx);
@@ -329,6 +334,7 @@ impl Leader {
             failed,
             overdue: self.downtimes.to_replace(failed, &state.cluster_state, ctx.settings),
             suspects: self.failure_reports.suspects(state),
+            steady: self.steady_members(ctx),
             ending: self.blocked.blockers().chain(self.ending_memberships.values().copied()).collect(),
             time: group.log_time(ctx),
         };
@@ -346,6 +352,10 @@ impl Leader {
             );
         }
         has_changes
+    }
+
+    fn steady_members(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
+        self.uptimes.steady(ctx.settings.control.replace_after, self.follower_health.demoted_at(), ctx.now.time)
     }
 
     fn voter_planner<'a>(&'a self, failed: &BTreeSet<NodeId>, group: &'a ControlGroup, ctx: &Context<'_>) -> Option<VoterPlanner<'a>> {
@@ -369,6 +379,7 @@ impl Leader {
             demoted_at: self.follower_health.demoted_at(),
             is_settled: self.follower_health.is_settled(ctx.settings.control.replace_after, ctx.now.time),
             suspects: self.failure_reports.suspects(state),
+            steady: self.steady_members(ctx),
             reachable: group.reachable_nodes(ctx),
             caught_up: cluster_state.raft_members().keys().copied().filter(|node| group.has_caught_up(*node)).collect(),
             time: group.log_time(ctx),

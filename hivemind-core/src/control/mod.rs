@@ -49,6 +49,8 @@ mod region_planner;
 mod state;
 #[cfg(test)]
 mod tests;
+mod uptimes;
+mod vote_spread;
 mod voter_planner;
 
 use std::collections::{BTreeSet, VecDeque};

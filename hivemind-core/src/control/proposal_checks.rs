@@ -46,8 +46,8 @@ fn admission_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Con
         state.check_join_allowed(&join.request).err()
     } else if let ControlOperation::Enroll(signed) = command {
         state.admission.check_enrollment(&signed.enrollment, &state.cluster_state, group.log_time(ctx)).err()
-    } else if let ControlOperation::UpdateMember { node, roles, voter_eligible, .. } = command {
-        state.check_update_allowed(*node, roles, *voter_eligible).err()
+    } else if let ControlOperation::UpdateMember { node, roles, voter_eligible, features } = command {
+        state.check_update_allowed(*node, roles, *voter_eligible, features).err()
     } else {
         None
     }

@@ -3,9 +3,14 @@
 //! A region starts when as many members take part in it as it should have voters. So no record is confirmed before that many members have it. Later, voters that
 //! stay down or must go are replaced. If no other member takes part, a voter that is down keeps its vote, and a departing voter leaves a smaller
 //! region. A region without a majority keeps its voters: only they have its data.
+//!
+//! The votes are [spread over the sites](super::vote_spread). All voters must be able to connect to each other, so a region is either ashore
+//! or on one ship.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::vote_spread::{VoteMove, VoteSpread};
 use crate::cluster_state::ClusterState;
 use crate::ids::{GroupId, NodeId};
 use crate::time::Timestamp;
@@ -20,6 +25,8 @@ pub(super) struct RegionPlanner<'a> {
     pub(super) overdue: BTreeSet<NodeId>,
     /// Members with credible failure reports.
     pub(super) suspects: BTreeSet<NodeId>,
+    /// Members that have been [up in their sites](super::uptimes) for long.
+    pub(super) steady: BTreeSet<NodeId>,
     /// Members whose membership is about to end.
     pub(super) ending: BTreeSet<NodeId>,
     /// The current time of the log clock.
@@ -44,10 +51,12 @@ impl RegionPlanner<'_> {
         changes
     }
 
-    /// The regions without a majority, with the voters that failed.
+    /// The regions without a majority, with the voters that failed. A ship that is away still has its region.
     pub(super) fn lost(&self) -> Vec<(RegionName, Vec<NodeId>)> {
-        let regions = self.cluster_state.regions().values().filter(|region| !region.reported.is_empty() && !self.has_majority(region));
-        let failed = |region: &RegionInfo| region.members().filter(|node| self.failed.contains(node)).collect();
+        let is_down = |node: &NodeId| self.failed.contains(node) && !self.is_away(*node);
+        let regions = self.cluster_state.regions().values();
+        let regions = regions.filter(|region| !region.reported.is_empty() && !self.has_majority_without(region, is_down));
+        let failed = |region: &RegionInfo| region.members().filter(is_down).collect();
         regions.map(|region| (region.name.clone(), failed(region))).collect()
     }
 
@@ -72,39 +81,103 @@ impl RegionPlanner<'_> {
         has_majority(&region.reported) && (is_recovering(region) || has_majority(&region.voters))
     }
 
+    /// Whether a member is on a ship, and has only lost its link ashore.
+    fn is_away(&self, node: NodeId) -> bool {
+        self.cluster_state.is_aboard(node) && self.cluster_state.is_cut_off(node)
+    }
+
+    fn is_up(&self, node: NodeId) -> bool {
+        !self.failed.contains(&node)
+            && !self.cluster_state.has_failed(node)
+            && !self.suspects.contains(&node)
+            && !self.cluster_state.is_restarting(node, self.time)
+    }
+
+    /// Whether a voter has been down for long, or for long in a site that the other voters cannot reach.
+    fn is_to_replace(&self, voter: NodeId, region: &RegionInfo) -> bool {
+        let state = self.cluster_state;
+        if !state.fits_region(voter, region) {
+            return self.steady.contains(&voter) || self.overdue.contains(&voter);
+        }
+        if self.is_away(voter) {
+            return false;
+        }
+        // After a recovery, a lost voter can be chosen again before its failure is known. It has no vote to keep.
+        if is_recovering(region) {
+            return self.failed.contains(&voter);
+        }
+        // The hosts of a site return one by one. The last one gets its full time, however long the site was away.
+        let site = state.site_of(voter);
+        let has_just_returned = |other: &NodeId| state.site_of(*other) == site && self.is_up(*other) && !self.steady.contains(other);
+        self.overdue.contains(&voter) && (site.is_none() || !region.voters.iter().any(has_just_returned))
+    }
+
     fn next_voters(&self, region: &RegionInfo, load: &BTreeMap<NodeId, usize>) -> Option<BTreeSet<NodeId>> {
-        let size = usize::from(region.size);
-        let (role, state) = (region.name.role(), self.cluster_state);
-        let takes_part =
-            |node: NodeId| state.member(node).is_some_and(|member| member.performs(role.as_str())) && !self.ending.contains(&node);
+        let state = self.cluster_state;
         let is_new = region.reported.is_empty();
         // A recovered region first starts with its only copy, so that it can be used at once.
         if !is_new && (!self.has_majority(region) || (region.recovered_from.is_some() && !region.has_started)) {
             return None;
         }
-        // After a recovery, a lost voter can be chosen again before its failure is known. It has no vote to keep.
-        let replaced = if is_recovering(region) { self.failed } else { &self.overdue };
-        let staying: BTreeSet<NodeId> =
-            region.voters.iter().copied().filter(|node| takes_part(*node) && !replaced.contains(node)).collect();
-        let is_ready = |node: &NodeId| {
-            takes_part(*node)
-                && !region.voters.contains(node)
-                && !self.failed.contains(node)
-                && !state.has_failed(*node)
-                && !self.suspects.contains(node)
-                && !state.is_restarting(*node, self.time)
-        };
-        let mut candidates: Vec<NodeId> = state.members().keys().copied().filter(is_ready).collect();
+        let hosts: BTreeSet<NodeId> = state.hosts_of_region(region).filter(|node| !self.ending.contains(node)).collect();
+        let is_ready = |node: &NodeId| self.is_up(*node) && state.fits_region(*node, region);
+        let mut candidates: Vec<NodeId> = hosts.difference(&region.voters).copied().filter(is_ready).collect();
         // A former voter still has most of the data.
         candidates.sort_by_key(|node| (!region.leaving.contains(node), load.get(node).copied().unwrap_or_default(), *node));
-        if is_new && candidates.len() < size {
+        if is_new {
+            return self.first_voters(region, &hosts, &candidates);
+        }
+        let staying = region.voters.intersection(&hosts).copied().filter(|node| !self.is_to_replace(*node, region)).collect();
+        let mut next = self.fill(staying, region, &candidates);
+        // Without a replacement, a voter that is down or out of reach keeps its place. It also gets it back if its replacement fails.
+        for &node in region.reported.intersection(&hosts) {
+            if next.len() < usize::from(region.size) && (state.has_failed(node) || !state.fits_region(node, region)) {
+                next.insert(node);
+            }
+        }
+        if next == region.voters {
+            let VoteMove { from, to } = self.wanted_move(region, &candidates)?;
+            next.remove(&from);
+            next.insert(to);
+        }
+        (!next.is_empty()).then_some(next)
+    }
+
+    /// A new region starts where most of its hosts are: ashore, or on one ship. If the numbers are equal, it starts ashore.
+    fn first_voters(&self, region: &RegionInfo, hosts: &BTreeSet<NodeId>, candidates: &[NodeId]) -> Option<BTreeSet<NodeId>> {
+        let state = self.cluster_state;
+        let is_on = |node: NodeId, ship: Option<&str>| if ship.is_some() { state.site_of(node) == ship } else { !state.is_aboard(node) };
+        let places: BTreeSet<Option<&str>> = hosts.iter().map(|node| state.site_of(*node).filter(|_| state.is_aboard(*node))).collect();
+        let place = places.into_iter().min_by_key(|place| Reverse(hosts.iter().filter(|node| is_on(**node, *place)).count()))?;
+        let candidates: Vec<NodeId> = candidates.iter().copied().filter(|node| is_on(*node, place)).collect();
+        let voters = self.fill(BTreeSet::new(), region, &candidates);
+        (voters.len() == usize::from(region.size)).then_some(voters)
+    }
+
+    /// Adds candidates until the region has its size, or none is left. Among equal ones, it takes the first.
+    fn fill(&self, mut voters: BTreeSet<NodeId>, region: &RegionInfo, candidates: &[NodeId]) -> BTreeSet<NodeId> {
+        while voters.len() < usize::from(region.size) {
+            let spread = VoteSpread::new(self.cluster_state, region.name.as_str(), voters.iter().copied());
+            let possible = candidates.iter().copied().filter(|node| self.can_add(*node, &voters));
+            let Some(best) = possible.min_by_key(|node| spread.cost_of_new(*node)) else { break };
+            voters.insert(best);
+        }
+        voters
+    }
+
+    fn can_add(&self, node: NodeId, voters: &BTreeSet<NodeId>) -> bool {
+        // A host of a ship that has no address fails the comparison with itself.
+        !voters.contains(&node) && voters.iter().chain([&node]).all(|voter| self.cluster_state.can_vote_together(node, *voter))
+    }
+
+    /// The move that spreads the votes better. It waits while any voter is in doubt, and until the last change is complete.
+    fn wanted_move(&self, region: &RegionInfo, candidates: &[NodeId]) -> Option<VoteMove> {
+        if !region.is_settled() || !region.voters.iter().all(|node| self.steady.contains(node) && self.is_up(*node)) {
             return None;
         }
-        // Without a replacement, a voter that is down keeps its place. It also gets it back if its replacement fails.
-        candidates.extend(region.reported.iter().filter(|node| state.has_failed(**node) && takes_part(**node) && !staying.contains(node)));
-        let missing = size.saturating_sub(staying.len());
-        let next: BTreeSet<NodeId> = staying.into_iter().chain(candidates.into_iter().take(missing)).collect();
-        (!next.is_empty() && next != region.voters).then_some(next)
+        let voters = region.voters.iter().copied();
+        let candidates = candidates.iter().copied().filter(|node| self.steady.contains(node) && self.can_add(*node, &region.voters));
+        VoteSpread::new(self.cluster_state, region.name.as_str(), voters.clone()).best_move(voters, candidates)
     }
 }
 
@@ -150,6 +223,7 @@ mod tests {
             failed: &failed,
             overdue: failed.clone(),
             suspects: BTreeSet::new(),
+            steady: BTreeSet::new(),
             ending: set(ending),
             time: Timestamp::default(),
         };

@@ -8,15 +8,19 @@
 //! The number is even in two cases:
 //! - An operator added a voter. It comes in addition to the configured number.
 //! - A voter left and no other member can replace it. After `replace_after`, another voter becomes a learner.
+//!
+//! If nothing else is to do, a learner replaces a running voter to [spread the votes](super::vote_spread) over the sites.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::ReplicatedState;
+use super::vote_spread::{VoteMove, VoteSpread};
 use crate::ids::NodeId;
 use crate::raft::configuration::{VotingChange, has_majority};
 use crate::time::{Time, Timestamp};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::VotingStatus;
+use crate::wire::region::RegionName;
 
 /// The information on which the leader bases its choice. Only valid while there is no joint configuration.
 pub(super) struct VoterPlanner<'a> {
@@ -41,6 +45,8 @@ pub(super) struct VoterPlanner<'a> {
     pub(super) is_settled: bool,
     /// Members with credible failure reports.
     pub(super) suspects: BTreeSet<NodeId>,
+    /// Members that have been [up in their sites](super::uptimes) for long.
+    pub(super) steady: BTreeSet<NodeId>,
     /// The nodes from which the leader recently received Raft messages, and the leader itself.
     pub(super) reachable: BTreeSet<NodeId>,
     pub(super) caught_up: BTreeSet<NodeId>,
@@ -69,6 +75,7 @@ impl VoterPlanner<'_> {
             .or_else(|| self.grow(&voters, &learners, remaining))
             .or_else(|| self.demote_requested(&voters, &learners))
             .or_else(|| self.shrink(&voters, &learners, remaining))
+            .or_else(|| self.move_vote(&voters, &learners))
     }
 
     fn override_of(&self, node: NodeId) -> Option<VoterOverride> {
@@ -96,9 +103,57 @@ impl VoterPlanner<'_> {
         })
     }
 
-    /// The candidate to try next. Members that were never demoted for not following come first.
+    /// The candidate to try next. Members that were recently demoted for not following come last.
     fn candidate(&self) -> Option<NodeId> {
-        self.candidates().min_by_key(|node| (self.demoted_at.get(node), *node))
+        let members = self.state.cluster_state.raft_members().keys().copied();
+        let spread = self.spread(members.filter(|node| !self.to_demote.contains(node) && !self.is_failing(*node)));
+        let demoted_at = |node: &NodeId| self.demoted_at.get(node).filter(|_| !self.steady.contains(node));
+        self.candidates().min_by_key(|node| (demoted_at(node), spread.cost_of_new(*node), *node))
+    }
+
+    fn spread(&self, voters: impl Iterator<Item = NodeId>) -> VoteSpread<'_> {
+        VoteSpread::new(&self.state.cluster_state, RegionName::GLOBAL, voters)
+    }
+
+    /// Whether the planner may take the vote of a running voter.
+    fn is_movable(&self, node: NodeId) -> bool {
+        !self.is_chosen(node) && !self.state.cluster_state.is_last_ca_key_holder(node)
+    }
+
+    /// The move that spreads the votes better. The leader goes only if no other voter can.
+    fn wanted_move(&self, voters: &BTreeSet<NodeId>, learners: &BTreeSet<NodeId>) -> Option<VoteMove> {
+        // The only voter has no other one to which it could transfer leadership.
+        if voters.len() == 1 {
+            return None;
+        }
+        let leader_first = voters.get(&self.node).into_iter().chain(voters.iter().filter(|node| **node != self.node));
+        let following = learners.iter().copied().filter(|node| !self.is_failing(*node));
+        let candidates = following.chain(self.candidates().filter(|node| self.steady.contains(node)));
+        self.spread(voters.iter().copied()).best_move(leader_first.copied().filter(|node| self.is_movable(*node)), candidates)
+    }
+
+    /// The next step of the wanted move. It waits while any voter is in doubt, because the group may need the one that would go.
+    fn move_vote(&self, voters: &BTreeSet<NodeId>, learners: &BTreeSet<NodeId>) -> Option<Step> {
+        let is_sound = |node: &NodeId| {
+            self.steady.contains(node)
+                && self.reachable.contains(node)
+                && self.caught_up.contains(node)
+                && !self.to_demote.contains(node)
+                && !self.state.cluster_state.is_restarting(*node, self.time)
+        };
+        if !voters.iter().all(is_sound) {
+            return None;
+        }
+        let VoteMove { from, to } = self.wanted_move(voters, learners)?;
+        if !learners.contains(&to) {
+            Some(single_change(to, VotingStatus::Learner))
+        } else if !is_sound(&to) {
+            None
+        } else if from == self.node {
+            voters.iter().find(|node| **node != from).map(|&target| Step::TransferLeadership(target))
+        } else {
+            Some(Step::ChangeVoters(vec![voting_change(to, VotingStatus::Voter), voting_change(from, VotingStatus::None)]))
+        }
     }
 
     fn ready(&self, learners: &BTreeSet<NodeId>) -> impl Iterator<Item = NodeId> {
@@ -181,8 +236,9 @@ impl VoterPlanner<'_> {
     /// Removes surplus learners and voters. It prefers learners, then voters that have failed or do not follow. It
     /// never removes a voter that an operator chose.
     fn shrink(&self, voters: &BTreeSet<NodeId>, learners: &BTreeSet<NodeId>, remaining: usize) -> Option<Step> {
+        let is_awaited = |node: NodeId| self.wanted_move(voters, learners).is_some_and(|wanted| wanted.to == node);
         if remaining + learners.len() > self.max_members
-            && let Some(&surplus) = learners.iter().rev().find(|node| !self.is_chosen(**node))
+            && let Some(&surplus) = learners.iter().rev().find(|node| !self.is_chosen(**node) && !is_awaited(**node))
         {
             return Some(single_change(surplus, VotingStatus::None));
         }
@@ -193,13 +249,13 @@ impl VoterPlanner<'_> {
             && self.is_settled
             && !self.has_candidate()
             && has_majority(voters, &self.reachable);
-        let is_free =
-            |node: &&NodeId| **node != self.node && !self.is_chosen(**node) && !self.state.cluster_state.is_last_ca_key_holder(**node);
+        let is_free = |node: &&NodeId| **node != self.node && self.is_movable(**node);
         let failing = || voters.iter().find(|node| self.is_failing(**node) && **node != self.node);
         let node = if remaining - additional > self.max_voters || stays_even {
             // One voter must go anyway. If a running one went, the others might not survive another failure.
             let down = || voters.iter().filter(is_free).find(|node| self.state.cluster_state.has_failed(**node));
-            failing().or_else(down).or_else(|| voters.iter().rev().find(is_free))
+            let spread = self.spread(voters.iter().copied());
+            failing().or_else(down).or_else(|| voters.iter().filter(is_free).max_by_key(|node| spread.cost_of_voter(**node)))
         } else {
             failing().filter(|_| remaining >= self.max_voters)
         };

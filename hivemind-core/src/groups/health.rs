@@ -41,6 +41,8 @@ pub struct GroupHealth {
     /// Whether the voters are known from the group itself. Otherwise, they are those that it should have.
     pub(crate) is_exact: bool,
     pub(crate) has_leader: bool,
+    /// The voter of a region that has answered as its leader.
+    pub(crate) leader: Option<NodeId>,
     /// The voters that have answered, and are not known to be down.
     pub(crate) copies: BTreeMap<NodeId, CopyState>,
     /// What voters and learners have said about their transfers and repairs.
@@ -56,6 +58,7 @@ impl GroupHealth {
             is_settled: true,
             is_exact,
             has_leader: false,
+            leader: None,
             copies: BTreeMap::new(),
             reports: BTreeMap::new(),
         }
@@ -86,6 +89,16 @@ impl GroupHealth {
         self.has_leader
     }
 
+    /// The leader of a region. `None` for the control plane, and without the features `records-3` and `sites`.
+    pub fn leader(&self) -> Option<NodeId> {
+        self.leader.filter(|_| self.has_leader)
+    }
+
+    /// Whether the voters with a current copy are still a majority if all these members fail.
+    pub fn survives_loss_of(&self, lost: &[NodeId]) -> bool {
+        self.voter_sets.iter().all(|voters| self.current(voters).filter(|voter| !lost.contains(voter)).count() >= majority(voters))
+    }
+
     /// Whether the group is replacing voters, or has not started.
     pub fn is_changing(&self) -> bool {
         self.voter_sets.len() > 1 || !self.is_settled
@@ -110,12 +123,11 @@ impl GroupHealth {
     /// Why a member must not stop now. `None` if the group certainly continues without it, or does not have it.
     pub fn stop_obstacle(&self, node: NodeId) -> Option<StopObstacle> {
         let is_host = self.hosts().contains(&node);
-        let has_majority = |voters: &BTreeSet<NodeId>| self.current(voters).filter(|voter| **voter != node).count() >= majority(voters);
         if !is_host && self.is_exact {
             None
         } else if self.is_changing() {
             Some(StopObstacle::VotersChange)
-        } else if !self.voter_sets.iter().all(has_majority) {
+        } else if !self.survives_loss_of(&[node]) {
             Some(StopObstacle::NeededForMajority)
         } else {
             (is_host && !self.is_exact).then_some(StopObstacle::VotersUnknown)

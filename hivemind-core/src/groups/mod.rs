@@ -26,6 +26,7 @@ mod disk_room;
 mod frozen_copy;
 mod group;
 mod health;
+mod leader_moves;
 mod repairs;
 mod replica;
 mod replica_slot;
@@ -53,6 +54,7 @@ pub(crate) use self::frozen_copy::FrozenCopy;
 pub(crate) use self::frozen_copy::files_of_copy;
 use self::group::Group;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
+use self::leader_moves::LeaderPreferences;
 use self::replica::{Replica, ReplicaInput};
 use self::replica_slot::ReplicaSlot;
 pub(crate) use self::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
@@ -64,15 +66,16 @@ use crate::ids::{GroupId, Index, NodeId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 pub use crate::raft::RepairCounts;
-use crate::raft::SnapshotEncoder;
 use crate::raft::configuration::Configuration;
 pub use crate::raft::copy_report::CopyProgress;
 use crate::raft::copy_report::CopyReport;
 pub use crate::raft::{LogEnd, SnapshotError};
+use crate::raft::{PeerMessage, SnapshotEncoder};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
 use crate::wire::event::VotingStatus;
+use crate::wire::feature;
 
 /// A group that a node installs.
 pub struct InstalledGroup {
@@ -205,6 +208,7 @@ pub(crate) struct Groups {
     last_removed_request: u64,
     /// Why the logs cannot be used now, although they may be intact.
     unreadable: Option<String>,
+    leader_preferences: LeaderPreferences,
 }
 
 impl Groups {
@@ -220,6 +224,7 @@ impl Groups {
             access_rules: AccessRules::default(),
             last_removed_request: 0,
             unreadable: None,
+            leader_preferences: LeaderPreferences::default(),
         }
     }
 
@@ -266,6 +271,28 @@ impl Groups {
             progress: status.progress,
             is_in_repair: status.is_in_repair,
             is_stalled: status.is_stalled && status.position.is_some(),
+        }
+    }
+
+    /// Whether this node leads a group, and all members understand if it says so in a survey.
+    pub(crate) fn reports_leadership(&self, id: GroupId) -> bool {
+        self.access_rules.has_feature(feature::SITES) && self.groups.get(&id).is_some_and(Group::is_leader)
+    }
+
+    /// Asks the leader of a group to let `target` lead. There is no answer.
+    pub(crate) fn request_leader(&self, id: GroupId, target: NodeId, ctx: &mut Context<'_>) {
+        let Some(group) = self.groups.get(&id).filter(|_| self.access_rules.has_feature(feature::SITES)) else { return };
+        for &member in group.members.keys() {
+            PeerMessage::LeaderWanted { target }.send(id, member, ctx);
+        }
+    }
+
+    /// Handles such a request, if `from` is a voter of the group or of the cluster.
+    pub(crate) fn handle_leader_request(&mut self, from: NodeId, id: GroupId, target: NodeId, cluster_state: &ClusterState) {
+        let Some(group) = self.groups.get(&id) else { return };
+        let is_allowed = cluster_state.is_voter(from) || group.members.contains_key(&from);
+        if is_allowed && group.is_leader() && group.members.get(&target) == Some(&VotingStatus::Voter) {
+            self.handle(id, ReplicaInput::TransferLeadership { target });
         }
     }
 
@@ -387,6 +414,7 @@ impl Groups {
     /// Updates the voters and learners of the control plane, and the rights of all requests.
     pub(crate) fn set_cluster_state(&mut self, cluster_state: &ClusterState) {
         self.access_rules = AccessRules::of(cluster_state);
+        self.leader_preferences.update(cluster_state);
         for group in self.groups.values_mut() {
             group.set_access_rules(&self.access_rules);
         }
@@ -566,8 +594,9 @@ impl Groups {
         group.handle_message(from, message, ctx)
     }
 
-    pub(crate) fn handle_tick_timer(&mut self, id: GroupId) {
-        if let Some(Group { members, spare, name, .. }) = self.groups.get(&id) {
+    pub(crate) fn handle_tick_timer(&mut self, id: GroupId, ctx: &mut Context<'_>) {
+        if let Some(Group { members, spare, name, replica, .. }) = self.groups.get(&id) {
+            self.leader_preferences.claim(id, &replica.status, self.is_disk_full, ctx);
             self.handle(id, ReplicaInput::Tick { raft_members: members.clone(), spare: spare.clone(), name: name.clone() });
         }
     }

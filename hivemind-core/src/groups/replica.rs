@@ -53,6 +53,10 @@ pub(super) enum ReplicaInput {
     Inquiry(Inquiry),
     ReadIndex(ProposalId),
     RequestTimer,
+    /// As the leader, let this voter lead, if it can.
+    TransferLeadership {
+        target: NodeId,
+    },
     Persisted {
         number: u64,
     },
@@ -95,7 +99,10 @@ impl ReplicaInput {
                     proposal.command.commands.len()
                 }
                 ReplicaInput::Query { query, .. } => query.body.len(),
-                ReplicaInput::Message { .. } | ReplicaInput::ReadIndex(_) | ReplicaInput::Inquiry(_) => 0,
+                ReplicaInput::Message { .. }
+                | ReplicaInput::ReadIndex(_)
+                | ReplicaInput::Inquiry(_)
+                | ReplicaInput::TransferLeadership { .. } => 0,
                 _ => return 0,
             }
     }

@@ -15,7 +15,7 @@ use super::frozen_copy::{Frozen, FrozenCopy};
 use super::repairs::{self, Repairs};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
 use super::replicated_state::ReplicatedState;
-use super::{AccessRules, CopyProgress, ReplicatedData, voter_changes};
+use super::{AccessRules, CopyProgress, ReplicatedData, leader_moves, voter_changes};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
@@ -147,7 +147,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             PeerMessage::SnapshotWanted { after } => group.provide_snapshot(from, after, ctx),
             PeerMessage::EntryWanted { after } => group.provide_entry(after),
             // The machine handles these, because the worker of a replica may be busy.
-            PeerMessage::ReportWanted { .. } | PeerMessage::Report { .. } => {}
+            PeerMessage::ReportWanted { .. }
+            | PeerMessage::Report { .. }
+            | PeerMessage::Leading { .. }
+            | PeerMessage::LeaderWanted { .. } => {}
         }
     }
 
@@ -419,6 +422,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
             ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
+            ReplicaInput::TransferLeadership { target } => leader_moves::transfer(group, target, ctx),
             ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
             ReplicaInput::Persisted { number } => group.handle_persisted(number, ctx),
             ReplicaInput::Unreachable { node } => group.handle_unreachable(node),

@@ -298,6 +298,7 @@ impl Machine {
                 self.groups.handle_workers();
                 return None;
             }
+            MachineInput::RequestRegionLeader { group, target } => self.groups.request_leader(group, target, &mut context!(self)),
             MachineInput::StartSurvey => {
                 let id = self.surveys.start(&survey_view!(self), &mut context!(self));
                 answer = Some(InputAnswer::SurveyStarted(id));
@@ -418,7 +419,7 @@ impl Machine {
 
     fn handle_timer(&mut self, timer: Timer) {
         match timer {
-            Timer::RaftTick { group } if group != GroupId::CONTROL => self.groups.handle_tick_timer(group),
+            Timer::RaftTick { group } if group != GroupId::CONTROL => self.groups.handle_tick_timer(group, &mut context!(self)),
             Timer::RaftRequests { group } if group != GroupId::CONTROL => self.groups.handle_request_timer(group),
             Timer::RaftTick { .. } | Timer::RaftRequests { .. } | Timer::LeaderHeartbeat | Timer::Housekeeping => {
                 let node = self.node();

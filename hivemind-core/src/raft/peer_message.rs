@@ -17,6 +17,8 @@ use crate::wire::codec;
 const MARKER: u8 = 203;
 /// The decoder counts each integer with its full width.
 const MAX_BYTES: usize = 4 * STREAM_LIMIT;
+/// The machine handles no longer message itself. Only the worker of a replica decodes those.
+const MAX_SHORT_BYTES: usize = 128;
 
 /// All but the first variant need the feature `records-3`. Add variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +62,14 @@ pub(crate) enum PeerMessage {
         survey: u64,
         report: CopyReport,
     },
+    /// Before a report: the sender is the leader. This variant and the next one also need the feature `sites`.
+    Leading {
+        survey: u64,
+    },
+    /// To the leader, from a voter of the region or of the cluster: transfer leadership to this voter.
+    LeaderWanted {
+        target: NodeId,
+    },
 }
 
 impl PeerMessage {
@@ -74,6 +84,11 @@ impl PeerMessage {
     pub(crate) fn bytes_in(message: &GroupMessage<GroupRequest, GroupOutcome>) -> Option<&bytes::Bytes> {
         let GroupMessage::Query { id: ProposalId { counter: 0, .. }, query: GroupRequest { body, .. }, .. } = message else { return None };
         (body.starts_with(&[MARKER]) || decode_room(body).is_some()).then_some(body)
+    }
+
+    /// The peer message in a message, if it is short.
+    pub(crate) fn short_in(message: &GroupMessage<GroupRequest, GroupOutcome>) -> Option<Self> {
+        Self::decode(Self::bytes_in(message).filter(|bytes| bytes.len() <= MAX_SHORT_BYTES)?)
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Decision;
 use super::enrolled_keys::EnrolledKeys;
 use super::ephemeral::EphemeralHosts;
+use super::fixed_sites::FixedSites;
 use super::join::validate_roles;
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeName, PublicKey, SectionKind};
@@ -22,6 +23,7 @@ use crate::wire::event::Event;
 use crate::wire::grants::Grants;
 use crate::wire::imbl_serde;
 use crate::wire::member_info::{MAX_ROLES, MemberInfo, RoleSpec};
+use crate::wire::site::SiteName;
 
 /// The maximum number of revoked keys. They are never removed, so they need a limit.
 const MAX_REVOKED: usize = 1 << 16;
@@ -44,6 +46,9 @@ pub(crate) struct AdmissionState {
     /// A snapshot has this at its end, because the released layout has no room for it.
     #[serde(skip)]
     pub(crate) ephemeral: EphemeralHosts,
+    /// A snapshot has this after `ephemeral`.
+    #[serde(skip)]
+    pub(crate) fixed_sites: FixedSites,
 }
 
 /// The fields of an operation that creates a join token.
@@ -72,6 +77,7 @@ impl AdmissionState {
             revoked_keys: OrdSet::new(),
             drained_keys: OrdMap::new(),
             ephemeral: EphemeralHosts::default(),
+            fixed_sites: FixedSites::default(),
         }
     }
 
@@ -83,6 +89,8 @@ impl AdmissionState {
         self.tokens = std::mem::take(&mut self.tokens).into_iter().filter(|(_, token)| token.expires > now).collect();
         let ephemeral = std::mem::take(&mut self.ephemeral.tokens);
         self.ephemeral.tokens = ephemeral.into_iter().filter(|(id, _)| self.tokens.contains_key(id)).collect();
+        let sites = std::mem::take(&mut self.fixed_sites.tokens);
+        self.fixed_sites.tokens = sites.into_iter().filter(|(id, _)| self.tokens.contains_key(id)).collect();
     }
 
     pub(super) fn create_token(&mut self, new: NewToken<'_>, now: Timestamp) -> Decision {
@@ -108,6 +116,24 @@ impl AdmissionState {
             self.ephemeral.tokens.insert(id, forget_after);
         }
         Ok(None)
+    }
+
+    pub(super) fn fix_token_site(&mut self, id: PublicKey, site: &SiteName) -> Decision {
+        if !self.tokens.contains_key(&id) {
+            return Err(Refusal::NoSuchToken);
+        }
+        self.fixed_sites.tokens.insert(id, site.clone());
+        Ok(None)
+    }
+
+    pub(super) fn fix_host_site(&mut self, key: PublicKey, site: Option<&SiteName>, cluster_state: &ClusterState) -> Decision {
+        let name = self.enrolled_keys.get(&key).ok_or(Refusal::NotEnrolled)?.name.clone();
+        if self.fixed_sites.hosts.get(&key) == site {
+            return Ok(None);
+        }
+        self.fixed_sites.set_for_host(key, site.cloned());
+        let node = cluster_state.member_by_key(&key).map(|member| member.node);
+        Ok(Some(Event::AdmissionChanged(AdmissionChange::PermissionsChanged { name, node })))
     }
 
     pub(super) fn revoke_token(&mut self, id: PublicKey, now: Timestamp) -> Decision {
@@ -139,10 +165,12 @@ impl AdmissionState {
         Ok(replaced.map(|key| Event::AbsentHostEvicted { key, name: request.name.clone() }))
     }
 
-    /// Counts a use of the request's token. The host is ephemeral from now on if, and only if, this token is.
+    /// Counts a use of the request's token. The host is ephemeral from now on if, and only if, this token is. The same holds for a fixed site.
     fn use_token(&mut self, request: &Enrollment, cluster_state: &ClusterState) {
         self.return_use(&request.key);
         self.tokens.get_mut(&request.token).expect("the enrollment was checked").uses -= 1;
+        let site = self.fixed_sites.tokens.get(&request.token).cloned();
+        self.fixed_sites.set_for_host(request.key, site);
         if let Some(&forget_after) = self.ephemeral.tokens.get(&request.token) {
             self.ephemeral.hosts.insert(request.key, forget_after);
             if cluster_state.member_by_key(&request.key).is_none() {
@@ -234,6 +262,7 @@ impl AdmissionState {
         self.record_departure(key);
         self.enrolled_keys.remove(key);
         self.drained_keys.remove(key);
+        self.fixed_sites.hosts.remove(key);
     }
 
     /// Replaces what an enrolled host may do. If it is a member, the new permissions must include all that it does now.

@@ -113,6 +113,8 @@ impl ReplicatedState {
         let is_permitted = |roles, voter| self.admission.require_enrollment(&request.key, &request.name, roles, voter).is_ok();
         let roles = request.roles.iter().filter(|role| is_permitted(std::slice::from_ref(*role), false)).cloned().collect();
         let voter_eligible = request.voter_eligible && is_permitted(&[], true);
+        let features = self.admission.fixed_sites.at_join(&request.key, request.features.clone());
+        features::validate_features(&features)?;
         let node = self.join_grants.grant(request, self.cluster_state.epoch().generation);
         let member = MemberInfo {
             node,
@@ -123,7 +125,7 @@ impl ReplicatedState {
             first_joined: Default::default(),
             roles,
             voter_eligible,
-            features: request.features.clone(),
+            features,
             is_drained: self.admission.drained_keys.contains_key(&request.key),
             drain_reason: self.admission.drained_keys.get(&request.key).cloned().flatten(),
             grants: self.admission.grants_of(&request.key),

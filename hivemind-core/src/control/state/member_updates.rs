@@ -68,14 +68,21 @@ impl ReplicatedState {
         if member == *known {
             return Ok(None);
         }
-        self.check_update_allowed(node, roles, voter_eligible)?;
+        self.check_update_allowed(node, roles, voter_eligible, features)?;
         let listed = self.cluster_state.replacements_in_lists(node, Some(&member));
         Ok(Some(Event::MemberUpdated { member, listed }))
     }
 
-    /// Refuses roles and votes for which a member was not admitted, and to lose the last voter.
-    pub(in crate::control) fn check_update_allowed(&self, node: NodeId, roles: &[RoleSpec], voter_eligible: bool) -> Result<(), Refusal> {
+    /// Refuses roles, votes and sites for which a member was not admitted, and to lose the last voter.
+    pub(in crate::control) fn check_update_allowed(
+        &self,
+        node: NodeId,
+        roles: &[RoleSpec],
+        voter_eligible: bool,
+        features: &BTreeSet<FeatureName>,
+    ) -> Result<(), Refusal> {
         let known = self.cluster_state.require_member(node)?;
+        self.admission.fixed_sites.check_update(known, features)?;
         if !voter_eligible && self.cluster_state.raft_members().contains_key(&node) {
             self.voters.require_another(node, &self.cluster_state)?;
         }

@@ -16,6 +16,7 @@ mod departures;
 mod enrolled_keys;
 mod ephemeral;
 pub(super) mod features;
+mod fixed_sites;
 pub(super) mod join;
 pub(super) mod leave;
 pub mod legacy;
@@ -196,6 +197,15 @@ impl ReplicatedState {
             ControlOperation::ContinueRegion { node, name, size, replaces } => {
                 cluster_state.require_feature(command.required_feature())?;
                 regions::continue_with_copy(cluster_state, *node, (name.clone(), *size), *replaces)
+            }
+            ControlOperation::SetLeaderSite { region, site } => return regions::set_leader_site(cluster_state, region, site.as_ref()),
+            ControlOperation::FixTokenSite { id, site } => {
+                cluster_state.require_feature(command.required_feature())?;
+                admission.fix_token_site(*id, site)
+            }
+            ControlOperation::FixHostSite { key, site } => {
+                cluster_state.require_feature(command.required_feature())?;
+                admission.fix_host_site(*key, site.as_ref(), cluster_state)
             }
             ControlOperation::HoldFeature { feature } => {
                 credentials::create(cluster_state, feature_hold::id(feature), &feature_hold::credential(feature))

@@ -5,13 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use super::{Decision, ReplicatedState};
+use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
 use crate::cluster_state::ClusterState;
 use crate::ids::{GroupId, NodeId};
 use crate::wire::command::Refusal;
-use crate::wire::event::Event;
+use crate::wire::event::{Event, EventDetail};
+use crate::wire::feature::{FeatureName, SITES};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::{MAX_LEAVING, MAX_REGIONS, RegionInfo, RegionName, is_valid_size};
+use crate::wire::site::SiteName;
 
 pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8) -> Decision {
     if name.is_global() || cluster_state.region(name).is_some() {
@@ -39,6 +41,16 @@ pub(super) fn delete(cluster_state: &ClusterState, name: &RegionName) -> Decisio
     }
     let (group, region) = cluster_state.region(name).ok_or(Refusal::NoSuchRegion)?;
     Ok(Some(Event::RegionDeleted { group, name: name.clone(), members: region.members().collect() }))
+}
+
+pub(super) fn set_leader_site(cluster_state: &ClusterState, region: &RegionName, site: Option<&SiteName>) -> DetailedDecision {
+    cluster_state.check_leader_site(region, site)?;
+    if cluster_state.leader_site(region.as_str()) == site.map(SiteName::as_str) {
+        return Ok(None);
+    }
+    let feature = FeatureName::new(SITES).expect("a known feature has a valid name");
+    let detail = EventDetail::LeaderSiteChanged { region: region.clone(), site: site.cloned() };
+    Ok(Some(DecidedEvent { event: Event::FeatureEnabled { feature }, detail: Some(detail) }))
 }
 
 pub(super) fn set_voters(cluster_state: &ClusterState, group: GroupId, voters: &BTreeSet<NodeId>) -> Decision {

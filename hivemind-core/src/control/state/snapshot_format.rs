@@ -7,16 +7,17 @@ use crate::raft::SnapshotError;
 use crate::wire::access::MAX_TOKENS;
 use crate::wire::{codec, feature};
 
-/// The version of the format without the features `credentials-2`, `timing` and `hosts-2`.
+/// The version of the format without the features `credentials-2`, `timing`, `hosts-2` and `sites`.
 pub(crate) const VERSION: u8 = 6;
-/// The version with one of them: their data follows the cluster state. Ephemeral hosts, if there were any, are at the end.
+/// The version with one of them: their data follows the cluster state. Ephemeral hosts and fixed sites, if there were any, are at the end.
 pub(crate) const NEWEST_VERSION: u8 = 7;
 /// The maximum size of a snapshot in bytes: 64 MiB.
 pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The version in which a state is written.
 pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
-    if [feature::CREDENTIALS_2, feature::TIMING, feature::HOSTS_2].iter().any(|name| state.cluster_state.has_feature(name)) {
+    if [feature::CREDENTIALS_2, feature::TIMING, feature::HOSTS_2, feature::SITES].iter().any(|name| state.cluster_state.has_feature(name))
+    {
         NEWEST_VERSION
     } else {
         VERSION
@@ -65,9 +66,16 @@ fn decode_body(body: &[u8]) -> Result<ReplicatedState, WireError> {
         return Err(WireError::TooLarge { length: body.len(), limit: MAX_BYTES });
     }
     let (mut state, length) = codec::decode_prefix::<ReplicatedState, MAX_BYTES>(body)?;
-    match &body[length..] {
+    let mut rest = &body[length..];
+    let has_sites = state.cluster_state.has_feature(feature::SITES);
+    if !rest.is_empty() && (has_sites || state.cluster_state.has_feature(feature::HOSTS_2)) {
+        let (ephemeral, length) = codec::decode_prefix::<_, MAX_BYTES>(rest)?;
+        state.admission.ephemeral = ephemeral;
+        rest = &rest[length..];
+    }
+    match rest {
         [] => {}
-        rest if state.cluster_state.has_feature(feature::HOSTS_2) => state.admission.ephemeral = codec::decode::<_, MAX_BYTES>(rest)?,
+        rest if has_sites => state.admission.fixed_sites = codec::decode::<_, MAX_BYTES>(rest)?,
         rest => return Err(WireError::Trailing { extra: rest.len() }),
     }
     Ok(state)

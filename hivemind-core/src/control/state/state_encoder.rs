@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::ReplicatedState;
 use super::ephemeral::EphemeralHosts;
+use super::fixed_sites::FixedSites;
 use super::snapshot_format::version_of;
 use crate::cluster_state::{ClusterStateCursor, put_entries};
 use crate::ids::PublicKey;
@@ -114,8 +115,12 @@ impl StateEncoder {
                     return Some(Stage::Events(next));
                 }
                 put(&tail.bytes(), bytes);
-                if admission.ephemeral != EphemeralHosts::default() {
+                let has_fixed_sites = admission.fixed_sites != FixedSites::default();
+                if has_fixed_sites || admission.ephemeral != EphemeralHosts::default() {
                     put(&admission.ephemeral, bytes);
+                }
+                if has_fixed_sites {
+                    put(&admission.fixed_sites, bytes);
                 }
                 None
             }

@@ -5,3 +5,4 @@ pub(super) mod condition_monitor;
 pub(super) mod leader_heartbeat;
 pub(super) mod problem_monitor;
 mod problems;
+mod region_problems;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::problem_monitor::MAX_LISTED;
+use super::region_problems::{name_of, region_problems};
 use crate::cluster_state::ClusterState;
 use crate::context::DropReason;
 use crate::control::{ControlPlane, VoterProblem};
@@ -116,7 +117,9 @@ impl Machine {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
             self.delayed_features(state).into_iter().for_each(|message| add(ProblemKind::Settings, message));
-            self.region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
+            if let Some(leader) = self.control.as_ref().filter(|control| control.is_leader()) {
+                region_problems(state, leader.lost_regions()).into_iter().for_each(|message| add(ProblemKind::Region, message));
+            }
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
         }
         found.extend_from_slice(&self.problems.driver_findings);
@@ -214,45 +217,6 @@ impl Machine {
             )
         };
         names.into_iter().map(describe).collect()
-    }
-
-    /// Regions without enough voters, on the leader.
-    fn region_problems(&self, state: &ClusterState) -> Vec<String> {
-        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return Vec::new() };
-        let lost = control.lost_regions().iter().map(|(region, failed)| {
-            let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
-            // Evicted voters cannot return.
-            let start =
-                if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
-            format!(
-                "the region {region} cannot be written and has only stale reads, because it has lost the majority of its voters; {start}run \
-                 `hivemind region recover {region}` on a host that has a copy; `hivemind region copies` lists them"
-            )
-        });
-        let incomplete = state.regions().values().filter(|region| region.voters.len() < usize::from(region.size));
-        let incomplete = incomplete.filter(|region| control.lost_regions().iter().all(|(lost, _)| *lost != region.name)).map(|region| {
-            let (name, size) = (&region.name, region.size);
-            let consequence = match region.voters.len() {
-                0 => "so it is not ready".to_owned(),
-                voters => format!("and it has only {voters}"),
-            };
-            format!(
-                "the region {name} needs {size} hosts that take part in it, {consequence}; add \"{name}\" to `regions` in the settings of another host, and \
-                 restart it"
-            )
-        });
-        let working = state.regions().values().filter(|region| control.lost_regions().iter().all(|(lost, _)| *lost != region.name));
-        let down = working.flat_map(|region| {
-            region.voters.iter().filter(|voter| state.has_failed(**voter)).map(|voter| {
-                let name = &region.name;
-                let host = name_of(state, *voter);
-                format!(
-                    "{host} is down, and keeps its vote in the region {name} until another host replaces it; start it. If it is gone for good, add \
-                     \"{name}\" to `regions` in the settings of another host, and restart that"
-                )
-            })
-        });
-        lost.chain(incomplete).chain(down).collect()
     }
 
     /// Problems between this node and the other members.
@@ -387,8 +351,4 @@ impl Machine {
         }
         Ok(())
     }
-}
-
-fn name_of(state: &ClusterState, node: NodeId) -> String {
-    state.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string())
 }

@@ -213,6 +213,14 @@ pub enum MachineInput {
     },
     /// Workers have run [`Task`](crate::machine::Task)s. Additional reports are harmless.
     TasksFinished,
+    /// Asks the leader of a region to transfer leadership. It obeys the voters of the region and of the cluster, if the target has caught
+    /// up. A survey shows the result. This needs the feature `sites`.
+    RequestRegionLeader {
+        /// The Raft group of the region.
+        group: GroupId,
+        /// The voter that should lead.
+        target: NodeId,
+    },
     /// Begins to ask the voters of all groups whether they could take part in a decision. Returns [`InputAnswer::SurveyStarted`].
     StartSurvey,
     /// Continues a survey. Repeat it every few milliseconds. Returns [`InputAnswer::Survey`].

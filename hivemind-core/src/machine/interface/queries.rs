@@ -12,6 +12,7 @@ use crate::storage::Identity;
 use crate::wire::access::{EnrolledKey, TokenInfo};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::LogEvent;
+use crate::wire::site::SiteName;
 
 /// Answers questions from the state of one node, without asking others.
 #[derive(Clone, Copy)]
@@ -42,6 +43,16 @@ impl Queries<'_> {
     /// The ephemeral hosts by key, each with the time after which it is forgotten. `None` unless this node is a voter.
     pub fn ephemeral_hosts(&self) -> Option<OrdMap<PublicKey, Duration>> {
         Some(self.control?.state()?.admission.ephemeral.hosts.clone())
+    }
+
+    /// The sites that join tokens fix, by the id of the token. `None` unless this node is a voter.
+    pub fn token_sites(&self) -> Option<OrdMap<PublicKey, SiteName>> {
+        Some(self.control?.state()?.admission.fixed_sites.tokens.clone())
+    }
+
+    /// The fixed sites of hosts, by key. `None` unless this node is a voter.
+    pub fn fixed_sites(&self) -> Option<OrdMap<PublicKey, SiteName>> {
+        Some(self.control?.state()?.admission.fixed_sites.hosts.clone())
     }
 
     /// The operators' decisions on which members vote. `None` unless this node is a voter.

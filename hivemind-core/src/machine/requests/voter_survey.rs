@@ -29,8 +29,6 @@ const FIRST_COUNTER: u64 = 1 << 62;
 const READ_BITS: u32 = 16;
 /// The maximum number of surveys. A further one ends the oldest.
 const MAX_SURVEYS: usize = 64;
-/// No report is longer. Other peer messages can be large, and only the worker of their replica decodes them.
-const MAX_REPORT_BYTES: usize = 128;
 
 /// Identifies a survey of the voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +38,7 @@ pub struct SurveyId(u64);
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SurveyResult {
-    /// The control plane and all regions.
+    /// The control plane and all regions, except those on other ships.
     pub groups: BTreeMap<GroupId, GroupHealth>,
     /// Whether every voter has answered or is known to be down.
     pub is_complete: bool,
@@ -93,7 +91,7 @@ impl Surveys {
     pub(crate) fn start(&mut self, view: &SurveyView<'_>, ctx: &mut Context<'_>) -> SurveyId {
         self.last += 1;
         let id = SurveyId(self.last);
-        let mut survey = Survey { groups: view.groups_without_answers(), ..Survey::default() };
+        let mut survey = Survey { groups: view.groups_without_answers(ctx.node), ..Survey::default() };
         if view.phase == Phase::Member {
             survey.pending =
                 survey.groups.iter().flat_map(|(&group, health)| health.hosts().into_iter().map(move |node| (group, node))).collect();
@@ -123,7 +121,7 @@ impl Surveys {
         let survey = self.running.get(&id)?;
         let is_down = |node: NodeId| view.state.is_some_and(|state| is_down(node, state, view.unreachable));
         let has_answered = |node: &NodeId| survey.groups.values().any(|health| health.copies.contains_key(node));
-        let mut groups = view.groups_without_answers();
+        let mut groups = view.groups_without_answers(ctx.node);
         for (group, health) in &mut groups {
             let Some(asked) = survey.groups.get(group) else { continue };
             health.voter_sets.extend(asked.voter_sets.iter().cloned());
@@ -137,6 +135,7 @@ impl Surveys {
             }
             health.has_leader = health.copies.values().any(|copy| *copy == CopyState::Current);
             health.reports.clone_from(&asked.reports);
+            health.leader = asked.leader;
             for (node, copy) in &mut health.copies {
                 if asked.reports.get(node).is_some_and(|report| report.is_impaired()) {
                     *copy = CopyState::Behind;
@@ -151,9 +150,19 @@ impl Surveys {
     /// Answers the question for a report, or records a report. Returns whether the message is one of these.
     pub(crate) fn handle_report_message(&mut self, from: NodeId, message: &Message, groups: &Groups, ctx: &mut Context<'_>) -> bool {
         let Message::Group { group, message } = message else { return false };
-        let bytes = PeerMessage::bytes_in(message).filter(|bytes| bytes.len() <= MAX_REPORT_BYTES);
-        match bytes.and_then(|bytes| PeerMessage::decode(bytes)) {
+        match PeerMessage::short_in(message) {
+            Some(PeerMessage::Leading { survey }) => {
+                if let Some(survey) = self.running.get_mut(&SurveyId(survey))
+                    && survey.pending_reports.contains(&(*group, from))
+                    && let Some(health) = survey.groups.get_mut(group)
+                {
+                    health.leader = Some(from);
+                }
+            }
             Some(PeerMessage::ReportWanted { survey }) => {
+                if groups.reports_leadership(*group) {
+                    PeerMessage::Leading { survey }.send(*group, from, ctx);
+                }
                 let report = groups.copy_report(*group);
                 PeerMessage::Report { survey, report }.send(*group, from, ctx);
             }
@@ -250,8 +259,8 @@ impl SurveyView<'_> {
         }
     }
 
-    /// All groups with their voters, as this node knows them now.
-    fn groups_without_answers(&self) -> BTreeMap<GroupId, GroupHealth> {
+    /// All groups with their voters, as this node knows them now. The region of a ship can only be asked aboard.
+    fn groups_without_answers(&self, own: NodeId) -> BTreeMap<GroupId, GroupHealth> {
         let Some(state) = self.state else { return BTreeMap::new() };
         let control = self.control.filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
         let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
@@ -259,6 +268,11 @@ impl SurveyView<'_> {
             groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.configuration(GLOBAL)));
         }
         for (&group, region) in state.regions() {
+            let out_of_reach =
+                region.voters.iter().filter(|voter| state.is_aboard(**voter) && state.site_of(**voter) != state.site_of(own));
+            if out_of_reach.count() * 2 > region.voters.len() {
+                continue;
+            }
             let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);
             groups.insert(group, GroupHealth { leaving: region.leaving.clone(), is_settled: region.is_settled(), ..health });
         }

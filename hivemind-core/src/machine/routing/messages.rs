@@ -6,6 +6,7 @@ use crate::control::ControlPlane;
 use crate::ids::{NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
 use crate::message::{ControlMessage, MembershipMessage, Message};
+use crate::raft::PeerMessage;
 use crate::wire::command::{Outcome, Refusal};
 
 impl Machine {
@@ -51,6 +52,10 @@ impl Machine {
             }
             Message::Group { group, message } => {
                 let state = self.event_log.as_ref().map(|log| log.cluster_state());
+                if let (Some(PeerMessage::LeaderWanted { target }), Some(state)) = (PeerMessage::short_in(&message), state) {
+                    self.groups.handle_leader_request(from, group, target, state);
+                    return Ok(());
+                }
                 let region = state.and_then(|state| state.regions().get(&group));
                 let member = state.and_then(|state| state.member(from));
                 let may_vote = member.is_some_and(|member| match region {

@@ -62,6 +62,9 @@ impl ClusterState {
         if let (Event::RestartOverdue { node }, Some(EventDetail::CutOff)) = (event, &detail) {
             return self.member_cut_off(*node, event, time);
         }
+        if let (Event::FeatureEnabled { .. }, Some(EventDetail::LeaderSiteChanged { region, site })) = (event, &detail) {
+            return self.leader_site_changed(region, site.as_ref());
+        }
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
             && *detail != EventDetail::EphemeralHostGone
@@ -119,6 +122,7 @@ impl ClusterState {
             Event::RegionDeleted { group, name, members: _ } => {
                 let region = self.regions.remove(group)?;
                 self.remember_deleted_region(name);
+                self.leader_sites.by_region.remove(&region.name);
                 region.members().for_each(|node| self.remove_if_out_of_scope(node));
                 Some(())
             }

@@ -12,7 +12,7 @@ use super::ClusterState;
 use crate::ids::{NeighborhoodId, NodeId};
 use crate::wire::access::CredentialId;
 use crate::wire::codec;
-use crate::wire::feature::{CREDENTIALS_2, HOSTS_2, TIMING};
+use crate::wire::feature::{CREDENTIALS_2, HOSTS_2, SITES, TIMING};
 
 /// The part of a cluster state that is encoded next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -88,6 +88,9 @@ impl ClusterState {
                 }
                 if last.is_none() && self.has_feature(HOSTS_2) {
                     put(&self.absent, into);
+                }
+                if last.is_none() && self.has_feature(SITES) {
+                    put(&self.leader_sites, into);
                 }
                 last.map(|last| ClusterStateCursor::Credentials(Some(last)))
             }

@@ -3,8 +3,8 @@
 //! It contains each member once. The indexes by name and key are rebuilt when it is read, so a sender
 //! cannot make them inconsistent.
 //!
-//! Features add parts after it: `credentials-2` the terms of credentials, `timing` the times and the ties of hosts, and `hosts-2` the hosts that
-//! are down.
+//! Features add parts after it: `credentials-2` the terms of credentials, `timing` the times and the ties of hosts, `hosts-2` the hosts that
+//! are down, and `sites` the preferred sites of leaders.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,6 +22,7 @@ use super::credentials::{CredentialAdditions, CredentialTable};
 use super::deleted_regions::DeletedRegions;
 use super::host_ties::HostTies;
 use super::local_knowledge::LocalKnowledge;
+use super::region_sites::LeaderSites;
 use super::{
     ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
 };
@@ -29,7 +30,7 @@ use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, Pu
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, TIMING};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SITES, TIMING};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -90,7 +91,7 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        let additions = [CREDENTIALS_2, TIMING, HOSTS_2].into_iter().filter(|feature| self.has_feature(feature)).count();
+        let additions = [CREDENTIALS_2, TIMING, HOSTS_2, SITES].into_iter().filter(|feature| self.has_feature(feature)).count();
         if additions == 0 {
             return encoded.serialize(serializer);
         }
@@ -105,13 +106,20 @@ impl Serialize for ClusterState {
         if self.has_feature(HOSTS_2) {
             parts.serialize_element(&self.absent)?;
         }
+        if self.has_feature(SITES) {
+            parts.serialize_element(&self.leader_sites)?;
+        }
         parts.end()
     }
 }
 
 impl<'de> Deserialize<'de> for ClusterState {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_struct("EncodedClusterState", &["state", "credential_additions", "timing", "absent_hosts"], StateVisitor)
+        deserializer.deserialize_struct(
+            "EncodedClusterState",
+            &["state", "credential_additions", "timing", "absent_hosts", "leader_sites"],
+            StateVisitor,
+        )
     }
 }
 
@@ -138,6 +146,12 @@ impl<'de> Visitor<'de> for StateVisitor {
         }
         if state.has_feature(HOSTS_2) {
             state.absent = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(3, &self))?;
+        }
+        if state.has_feature(SITES) {
+            state.leader_sites = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(4, &self))?;
+        }
+        if !state.has_valid_leader_sites() {
+            return Err(A::Error::custom(InvalidStateError::Regions));
         }
         if let Some(timing) = state.timing {
             timing.check().map_err(A::Error::custom)?;
@@ -258,6 +272,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
+            leader_sites: LeaderSites::default(),
             local: LocalKnowledge::default(),
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }

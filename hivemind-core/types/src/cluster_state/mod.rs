@@ -18,6 +18,7 @@ mod host_ties;
 mod injected_bug;
 mod local_knowledge;
 mod node_id_set;
+mod region_sites;
 mod sites;
 mod slice;
 mod trusted_cas;
@@ -37,6 +38,7 @@ use self::deleted_regions::DeletedRegions;
 use self::host_ties::HostTies;
 use self::local_knowledge::LocalKnowledge;
 pub use self::node_id_set::NodeIdSet;
+use self::region_sites::LeaderSites;
 pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
 use crate::time::Timestamp;
@@ -192,6 +194,7 @@ pub struct ClusterState {
     ties: HostTies,
     /// Empty in a slice.
     absent: AbsentHosts,
+    leader_sites: LeaderSites,
     /// Empty outside of a view.
     pub(crate) local: LocalKnowledge,
 }
@@ -232,6 +235,7 @@ impl ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
+            leader_sites: LeaderSites::default(),
             local: LocalKnowledge::default(),
         };
         cluster_state.add_to_lists(&first);

@@ -16,6 +16,7 @@ use super::certificate_authority::{CertificateBytes, NextCa};
 use super::command::{Command, Refusal};
 use super::control_operation::ControlOperation;
 use super::region::RegionName;
+use super::site::SiteName;
 use super::timing::{Reboot, Timing};
 use super::{codec, feature, feature_hold};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
@@ -38,6 +39,9 @@ enum Extension {
     CreateEphemeralToken { id: PublicKey, label: Label, permissions: NodePermissions, ttl: Duration, uses: u32, forget_after: Duration },
     ForgetHost { key: PublicKey, absence: u64 },
     ConfirmRunsEnded { through: u64 },
+    SetLeaderSite { region: RegionName, site: Option<SiteName> },
+    FixTokenSite { id: PublicKey, site: SiteName },
+    FixHostSite { key: PublicKey, site: Option<SiteName> },
 }
 
 impl Serialize for ControlOperation {
@@ -158,6 +162,9 @@ impl TryFrom<ControlOperation> for Command {
             }
             ControlOperation::ForgetHost { key, absence } => encode_extension(&Extension::ForgetHost { key, absence })?,
             ControlOperation::ConfirmRunsEnded { through } => encode_extension(&Extension::ConfirmRunsEnded { through })?,
+            ControlOperation::SetLeaderSite { region, site } => encode_extension(&Extension::SetLeaderSite { region, site })?,
+            ControlOperation::FixTokenSite { id, site } => encode_extension(&Extension::FixTokenSite { id, site })?,
+            ControlOperation::FixHostSite { key, site } => encode_extension(&Extension::FixHostSite { key, site })?,
             ControlOperation::HoldFeature { feature } => {
                 Self::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
             }
@@ -197,6 +204,9 @@ fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<Control
         }
         Extension::ForgetHost { key, absence } => ControlOperation::ForgetHost { key, absence },
         Extension::ConfirmRunsEnded { through } => ControlOperation::ConfirmRunsEnded { through },
+        Extension::SetLeaderSite { region, site } => ControlOperation::SetLeaderSite { region, site },
+        Extension::FixTokenSite { id, site } => ControlOperation::FixTokenSite { id, site },
+        Extension::FixHostSite { key, site } => ControlOperation::FixHostSite { key, site },
     })
 }
 

@@ -12,6 +12,7 @@ use super::feature::{self, FeatureName};
 use super::grants::Grants;
 use super::member_info::{RoleSpec, SignedJoin};
 use super::region::RegionName;
+use super::site::SiteName;
 use super::timing::{Reboot, Timing};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
@@ -344,6 +345,27 @@ pub enum ControlOperation {
         /// The number of the last departure that the report covers.
         through: u64,
     },
+    /// Sets the site in which the leader of a region should be. Refused if no host of that site can vote in the region.
+    SetLeaderSite {
+        /// The region, which may be `global`.
+        region: RegionName,
+        /// `None`: any site.
+        site: Option<SiteName>,
+    },
+    /// Fixes the site of all hosts that enroll with a join token from now on.
+    FixTokenSite {
+        /// The public key of the token.
+        id: PublicKey,
+        /// The site of its hosts.
+        site: SiteName,
+    },
+    /// Fixes the only site to which an enrolled host may move, and in which it joins.
+    FixHostSite {
+        /// The key of the host.
+        key: PublicKey,
+        /// `None`: its settings decide.
+        site: Option<SiteName>,
+    },
 }
 
 impl ControlOperation {
@@ -370,6 +392,7 @@ impl ControlOperation {
                 grants.required_feature()
             }
             Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
+            Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => Some(feature::SITES),
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
             Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => Some(feature::TIMING),
             Self::IssueCredential { .. } | Self::RenewCredential { .. } | Self::RotateCredential { .. } | Self::ExpireCredential { .. } => {
@@ -451,6 +474,9 @@ impl ControlOperation {
             | Self::SwitchGrants { .. }
             | Self::CreateRegion { .. }
             | Self::DeleteRegion { .. }
+            | Self::SetLeaderSite { .. }
+            | Self::FixTokenSite { .. }
+            | Self::FixHostSite { .. }
             | Self::IssueCredential { .. }
             | Self::RenewCredential { .. }
             | Self::RotateCredential { .. }
@@ -481,6 +507,9 @@ impl ControlOperation {
             | Self::CreateRegion { .. }
             | Self::IssueCredential { .. }
             | Self::CreateEphemeralToken { .. }
+            | Self::SetLeaderSite { .. }
+            | Self::FixTokenSite { .. }
+            | Self::FixHostSite { .. }
             | Self::SetDrained { is_drained: true, .. } => true,
             Self::Leave { .. }
             | Self::AnnounceRestart { .. }

@@ -13,6 +13,7 @@ use super::feature::FeatureName;
 use super::grants::Grants;
 use super::member_info::MemberInfo;
 use super::region::{RegionInfo, RegionName};
+use super::site::SiteName;
 use super::timing::{Reboot, Timing};
 use crate::error::WireError;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey};
@@ -215,6 +216,13 @@ pub enum EventDetail {
     EphemeralHostGone,
     /// With [`Event::RestartOverdue`]: the member [is cut off](crate::cluster_state::ClusterState::is_cut_off).
     CutOff,
+    /// With [`Event::FeatureEnabled`] for `sites`, which was enabled before: an operator chose the site for the leader of a region.
+    LeaderSiteChanged {
+        /// The region, which may be `global`.
+        region: RegionName,
+        /// `None`: any site.
+        site: Option<SiteName>,
+    },
 }
 
 /// Why a membership ended.

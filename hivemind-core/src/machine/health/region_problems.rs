@@ -1,0 +1,109 @@
+//! The problems that the leader of the cluster finds with the voters of regions.
+
+use std::collections::BTreeSet;
+
+use crate::cluster_state::ClusterState;
+use crate::ids::NodeId;
+use crate::wire::region::{RegionInfo, RegionName};
+
+/// The maximum number of hosts of a region that are reported as out of its reach.
+const MAX_OUT_OF_REACH: usize = 8;
+
+/// The most important problems come first. `lost` are the regions without a majority, with the voters that failed.
+pub(super) fn region_problems(state: &ClusterState, lost: &[(RegionName, Vec<NodeId>)]) -> Vec<String> {
+    let mut problems: Vec<String> = lost.iter().map(|(name, failed)| lost_majority(state, name, failed)).collect();
+    let working: Vec<&RegionInfo> = state.regions().values().filter(|region| lost.iter().all(|(name, _)| *name != region.name)).collect();
+    problems.extend(working.iter().filter_map(|region| too_few_voters(state, region)));
+    problems.extend(working.iter().flat_map(|region| voters_that_are_down(state, region)));
+    problems.extend(state.regions().values().flat_map(|region| hosts_out_of_reach(state, region)));
+    problems
+}
+
+fn lost_majority(state: &ClusterState, region: &RegionName, failed: &[NodeId]) -> String {
+    let recovery = format!("run `hivemind region recover {region}` on a host that has a copy; `hivemind region copies` lists them");
+    if let Some(site) = state.region(region).and_then(|(_, region)| cut_off_majority(state, region)) {
+        return format!(
+            "the region {region} has the majority of its voters in the site {site}, which is cut off. It may still work there; check the \
+             link. Only if that site is gone for good, {recovery}"
+        );
+    }
+    let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
+    // Evicted voters cannot return.
+    let start = if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
+    format!(
+        "the region {region} cannot be written and has only stale reads, because it has lost the majority of its voters; {start}{recovery}"
+    )
+}
+
+/// The site in which a majority of the voters is cut off.
+fn cut_off_majority<'a>(state: &'a ClusterState, region: &RegionInfo) -> Option<&'a str> {
+    let sites: Vec<&str> = region.reported.iter().filter(|node| state.is_cut_off(**node)).filter_map(|node| state.site_of(*node)).collect();
+    sites.iter().copied().find(|site| sites.iter().filter(|other| *other == site).count() * 2 > region.reported.len())
+}
+
+fn too_few_voters(state: &ClusterState, region: &RegionInfo) -> Option<String> {
+    let RegionInfo { name, size, .. } = region;
+    let consequence = match region.voters.len() {
+        voters if voters >= usize::from(*size) => return None,
+        0 => "so it is not ready".to_owned(),
+        voters => format!("and it has only {voters}"),
+    };
+    let mut message = format!(
+        "the region {name} needs {size} hosts that take part in it, {consequence}; add \"{name}\" to `regions` in the settings of another host, and \
+         restart it"
+    );
+    if state.hosts_of_region(region).any(|node| state.is_aboard(node)) {
+        let places = places_of(state, state.hosts_of_region(region));
+        message += &format!(". They must be online, and all ashore or all on one ship. Now they are {places}");
+    }
+    Some(message)
+}
+
+/// A ship that is away is not a problem of its region.
+fn voters_that_are_down(state: &ClusterState, region: &RegionInfo) -> Vec<String> {
+    let name = &region.name;
+    let is_down = |voter: &NodeId| state.has_failed(*voter) && !(state.is_aboard(*voter) && state.is_cut_off(*voter));
+    let describe = |voter: NodeId| {
+        format!(
+            "{} is down, and keeps its vote in the region {name} until another host replaces it; start it. If it is gone for good, add \
+             \"{name}\" to `regions` in the settings of another host, and restart that",
+            name_of(state, voter)
+        )
+    };
+    region.voters.iter().copied().filter(is_down).map(describe).collect()
+}
+
+/// The hosts that take part in a region, but have no connections in both directions with its voters.
+fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo) -> Vec<String> {
+    let name = &region.name;
+    let others = |host: NodeId| region.voters.iter().copied().filter(move |voter| *voter != host);
+    let is_out_of_reach = |host: &NodeId| {
+        let is_obstacle = |voter: NodeId| state.fits_region(voter, region) && !state.can_vote_together(*host, voter);
+        !state.fits_region(*host, region) || others(*host).any(is_obstacle)
+    };
+    let describe = |host: NodeId| {
+        let consequence = if region.has_member(host) { "It keeps its copy until another host replaces it" } else { "It gets no vote" };
+        format!(
+            "{} is {}, so it and the voters of the region {name} ({}) cannot all connect to each other. {consequence}; correct `site`, \
+             `behind_nat` or `addresses` in its settings, or remove \"{name}\" from its `regions`, and restart it",
+            name_of(state, host),
+            places_of(state, [host]),
+            places_of(state, others(host)),
+        )
+    };
+    state.hosts_of_region(region).filter(is_out_of_reach).take(MAX_OUT_OF_REACH).map(describe).collect()
+}
+
+/// Where hosts are, such as "ashore and on the ship aurora".
+fn places_of(state: &ClusterState, hosts: impl IntoIterator<Item = NodeId>) -> String {
+    let place = |node: NodeId| match state.site_of(node) {
+        Some(site) if state.is_aboard(node) => format!("on the ship {site}"),
+        _ => "ashore".to_owned(),
+    };
+    let places: BTreeSet<String> = hosts.into_iter().map(place).collect();
+    Vec::from_iter(places).join(" and ")
+}
+
+pub(super) fn name_of(state: &ClusterState, node: NodeId) -> String {
+    state.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string())
+}
