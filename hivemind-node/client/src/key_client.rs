@@ -133,9 +133,7 @@ impl KeyClient<'_> {
         }
         let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
         let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
-        let tie = member
-            .filter(|member| !view.cluster_state.has_failed(member.node))
-            .map(|member| MemberTie::new(member.node, &view.cluster_state));
+        let tie = member.filter(|member| !view.has_failed(member.node)).map(|member| MemberTie::new(member.node, &view.cluster_state));
         if session.host.is_some() && tie.is_none() {
             return Ok(None);
         }

@@ -117,6 +117,7 @@ interface Instance {
   all_tags?: string[];
   written_name?: string;
   host_name?: string;
+  withheld_addresses?: string[];
   only_in_dns?: boolean;
   meta?: Record<string, string>;
   status: string;

@@ -28,7 +28,7 @@ use super::api_error::ApiError;
 use super::client_addr::ClientAddr;
 use super::event_stream::{self, Closed, EventStreamWriter};
 use super::operation::{Expert, Operation, ResponseBody};
-use super::request_context::RequestContext;
+use super::request_context::{RequestContext, SITE};
 
 /// The number of members that a request tries to reach.
 const ATTEMPTS: usize = 3;
@@ -37,7 +37,8 @@ const GRACE: Duration = Duration::from_secs(2);
 /// The time for the first bytes of a backup.
 const FILE_TIMEOUT: Duration = Duration::from_mins(10);
 /// Headers that concern only one connection, or the node that the client has chosen.
-const OWN_HEADERS: [HeaderName; 8] = [
+const OWN_HEADERS: [HeaderName; 9] = [
+    SITE,
     header::AUTHORIZATION,
     header::CONNECTION,
     header::COOKIE,
@@ -115,8 +116,10 @@ impl Forwardable {
     async fn send(&self, request: &RequestContext, tunnel: Tunnel, credential: Option<&HeaderValue>) -> Option<Response<Incoming>> {
         let mut message = Request::new(Body::from(request.body.clone()));
         *message.method_mut() = self.method.clone();
-        *message.uri_mut() = compatible_uri(&self.uri, &*request.app.handle.view()?);
+        let view = request.app.handle.view()?;
+        *message.uri_mut() = compatible_uri(&self.uri, &view);
         *message.headers_mut() = passed_on(request.headers.clone());
+        message.headers_mut().extend(view.site().and_then(|site| HeaderValue::from_str(site).ok()).map(|site| (SITE, site)));
         // The body may have been converted to UTF-8.
         message.headers_mut().remove(header::CONTENT_LENGTH);
         message.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
@@ -137,7 +140,16 @@ fn compatible_uri(uri: &Uri, view: &View) -> Uri {
 /// `None` if this node knows enough itself, or if no other member accepts a tunnel.
 async fn open_tunnel(request: &RequestContext, expert: Expert) -> Option<Tunnel> {
     let view = request.app.handle.view().filter(|view| !is_sufficient(expert, view) && !matches!(request.client, ClientAddr::Member(_)))?;
-    request.app.handle.open_tunnel(&experts(expert, &view), ATTEMPTS).await
+    let mut members = experts(expert, &view);
+    // A tunnel reuses any connection that it has, but only a member of the own site still answers when the site is cut off.
+    let is_near = |member: &&&MemberInfo| view.site().is_some() && member.site() == view.site() && view.is_reachable(member.node);
+    let others = members.split_off(members.iter().take_while(is_near).count());
+    if !members.is_empty()
+        && let Some(tunnel) = request.app.handle.open_tunnel(&members, ATTEMPTS).await
+    {
+        return Some(tunnel);
+    }
+    request.app.handle.open_tunnel(&others, ATTEMPTS).await
 }
 
 pub(super) async fn exchange(tunnel: Tunnel, message: Request<Body>) -> Option<Response<Incoming>> {
@@ -165,7 +177,8 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
     }
 }
 
-/// The members that can answer. Those that seem to run come first, in another order on each host, which spreads the load.
+/// The members that can answer. Those that seem to run come first, and among them those of the own site, and then the home voter.
+/// The others have another order on each host, which spreads the load.
 pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
     let has_observer = view.members().any(is_observer);
     let is_expert = |member: &&MemberInfo| match expert {
@@ -174,10 +187,13 @@ pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
         Expert::KnowsConfigs => member.is_subscriber(),
     };
     let mut members: Vec<&MemberInfo> = view.members().filter(is_expert).collect();
+    members.retain(|member| !member.is_aboard() || member.site() == view.site());
     members.sort_by_cached_key(|member| {
         let mut hasher = DefaultHasher::new();
         (view.node, member.node).hash(&mut hasher);
-        (view.unreachable.contains(&member.node) || view.cluster_state.restarting_until(member.node).is_some(), hasher.finish())
+        let is_away =
+            !view.is_reachable(member.node) || view.has_failed(member.node) || view.cluster_state.restarting_until(member.node).is_some();
+        (is_away, member.site() != view.site(), view.home_voter_of(view.node) != Some(member.node), hasher.finish())
     });
     members
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::body::Body;
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::ids::NodeName;
@@ -11,7 +11,7 @@ use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_runtime::ReadError;
-use hivemind_services::catalog::Catalog;
+use hivemind_services::catalog::{Catalog, SharedCatalog};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
@@ -25,6 +25,9 @@ use super::patience;
 use super::query::RequestOptions;
 use super::response_budget::Reservation;
 use super::{entity_tags, response};
+
+/// The site of the member that passes a request on. Without this header, it has none.
+pub(super) const SITE: HeaderName = HeaderName::from_static("hivemind-site");
 
 /// An API request whose credential, query and body size are checked.
 pub(super) struct RequestContext {
@@ -118,9 +121,18 @@ impl RequestContext {
         self.view()?.cluster_state.has_feature(feature).then_some(()).ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
     }
 
+    /// The catalog for the site of the node that the client has asked.
+    pub(super) fn shared_catalog(&self) -> SharedCatalog {
+        if !matches!(self.client, ClientAddr::Member(_)) {
+            return self.app.catalog.clone();
+        }
+        self.app.catalog.for_site(self.headers.get(SITE).and_then(|site| site.to_str().ok()?.parse().ok()))
+    }
+
     pub(super) fn catalog(&self) -> Result<Catalog, ApiError> {
-        self.view()
-            .and_then(|_| self.app.catalog.current().ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member")))
+        self.view().and_then(|_| {
+            self.shared_catalog().current().ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member"))
+        })
     }
 
     /// The view after a change was made. Also available if the node has stopped since, because the change is still valid.

@@ -36,7 +36,7 @@ fn is_reporter(view: &View) -> bool {
     if state.is_voter(view.node) {
         return subscribes(view.node);
     }
-    let runs = |node: NodeId| view.is_reachable(node) && !state.has_failed(node);
+    let runs = |node: NodeId| view.is_reachable(node) && !view.has_failed(node);
     let has_voter = state.voters().any(|voter| subscribes(voter) && runs(voter));
     !has_voter && state.listed_subscribers(&kind).any(|subscriber| subscriber == view.node)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use hivemind_sections::catalog::{CatalogHost, CatalogInstance, CheckState, HostServices, ServiceEntry};
+use hivemind_sections::catalog::{CatalogHost, CatalogInstance, CheckState, HostServices, ServiceEntry, Viewpoint, is_absent};
 use hivemind_sections::{Health, HealthStatus, HostSection, Section as _};
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::role::{Role, RoleSpec};
@@ -64,15 +64,16 @@ impl Host {
     /// A host of the view, with what the catalog has for it.
     pub(crate) fn new(view: &View, node: NodeId, catalog: Option<&CatalogHost>) -> Option<Host> {
         let member = view.cluster_state.host(node);
-        let peer = member.and_then(|member| member.addresses.first());
+        let placement = member.map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
+        let peer = member.and_then(|member| member.addresses.iter().find(|peer| !placement.withholds(peer.ip())));
         let mut host = Host {
             name: member.map(|member| member.name.to_string()).or_else(|| catalog.map(CatalogHost::shown_name))?,
             id: member.and_then(|member| member.key.0.first_chunk().copied()),
-            address: catalog.and_then(|host| host.addresses.first().copied()).or(peer.map(SocketAddr::ip)),
+            address: catalog.and_then(|host| host.usable_addresses().first().copied()).or(peer.map(SocketAddr::ip)),
             instances: BTreeMap::new(),
             checks: catalog.map(|host| host.services.host_checks.clone()).unwrap_or_default(),
         };
-        for instance in catalog.into_iter().flat_map(CatalogHost::instances) {
+        for instance in catalog.into_iter().flat_map(CatalogHost::instances).filter(|instance| !instance.is_withheld()) {
             host.add(instance);
         }
         if let Some(member) = member.filter(|member| member.is_drained) {
@@ -119,7 +120,7 @@ impl Host {
 }
 
 pub(crate) fn is_up(view: &View, node: NodeId) -> bool {
-    view.is_reachable(node) && !view.cluster_state.has_failed(node) && !view.cluster_state.absent_by_id().contains_key(&node)
+    view.is_reachable(node) && !view.has_failed(node) && !is_absent(view, node)
 }
 
 impl Directory {
@@ -164,7 +165,7 @@ impl Role for ConsulApi {
     }
 
     fn update(&self, view: &View, changed: &ViewChanges, last: &Directory) -> Directory {
-        if changed.everything {
+        if Viewpoint::may_have_moved(view, changed) {
             return self.desired(view);
         }
         let former_voters = last.services.get(VOTER_SERVICE).into_iter().flat_map(OrdMap::keys).map(|(_, node)| node);

@@ -5,14 +5,14 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use hivemind_sections::catalog::{CatalogHost, HostServices, RegistryHost, ServiceEntry};
+use hivemind_sections::catalog::{CatalogHost, HostServices, RegistryHost, Viewpoint};
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::host_selector::DNS_ZONE_LABEL;
 
-use crate::zone::{LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
+use crate::zone::{HostContext, LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
 
 /// The name of the role.
 pub const NAME: &str = "dns_processor";
@@ -73,7 +73,7 @@ impl Role for DnsProcessor {
 
     fn update(&self, view: &View, changed: &ViewChanges, last: &Zone) -> Zone {
         let mut edit = last.edit();
-        if changed.everything {
+        if Viewpoint::may_have_moved(view, changed) {
             // Update the last zone instead of replacing it: it has the last valid sections of hosts with invalid ones.
             let removed: Vec<_> = last.members().filter(|node| !is_present(view, *node)).collect();
             let mut nodes: Vec<_> = view.cluster_state.members().keys().copied().collect();
@@ -103,8 +103,11 @@ fn set_members(edit: &mut ZoneEdit, view: &View, nodes: impl Iterator<Item = Nod
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
         match RegistryHost::of(view, node).and_then(|registered| registered_host_of(view, node, registered)) {
-            Some((host, registered)) => edit.set_host_with(node, Some(host), registered),
-            None => edit.set_host(node, host_of(view, node)),
+            Some((host, context)) => edit.set_host_with(node, Some(host), context),
+            None => {
+                let placement = view.member(node).map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
+                edit.set_host_with(node, host_of(view, node), HostContext { placement, registered: Vec::new() });
+            }
         }
         edit.set_server(node, server_of(view, node));
     }
@@ -133,7 +136,7 @@ fn published_sections(view: &View, node: NodeId, readiness: Option<Readiness>) -
 }
 
 /// Like [`host_of`], for a host for which programs have registered services. Also returns these services.
-fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Option<(PublishedHost, Vec<ServiceEntry>)> {
+fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Option<(PublishedHost, HostContext)> {
     // The zone decodes the published services itself, because it keeps the last valid ones.
     let host = CatalogHost::with_published(view, node, HostServices::default())?;
     let mut sections = published_sections(view, node, host.readiness);
@@ -151,13 +154,17 @@ fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Op
         sections,
         readiness: host.readiness.unwrap_or(Readiness::Down),
     };
-    Some((published, services))
+    Some((published, HostContext { placement: host.placement, registered: services }))
 }
 
 /// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,
-/// it only serves its own network, so the zone does not name it.
+/// it only serves its own network, so only the servers of its ship name it.
 fn server_of(view: &View, node: NodeId) -> Option<NameServer> {
-    let member = view.cluster_state.member(node).filter(|member| member.performs(NAME) && !member.is_behind_nat())?;
+    let member = view.cluster_state.member(node).filter(|member| member.performs(NAME))?;
+    let placement = Viewpoint::from(view).placement_of(member);
+    if placement.is_on_other_ship || placement.is_out_of_reach || (member.is_behind_nat() && !member.is_aboard()) {
+        return None;
+    }
     let mut addresses: Vec<IpAddr> = member.addresses.iter().map(|address| address.ip()).filter(|ip| !ip.is_unspecified()).collect();
     addresses.sort_unstable();
     addresses.dedup();

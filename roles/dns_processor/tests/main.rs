@@ -5,4 +5,5 @@ mod fixture;
 mod hostile_packets;
 mod incremental_zone;
 mod server;
+mod sites;
 mod zones;

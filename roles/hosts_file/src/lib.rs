@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_config_file::{ConfigFile, InstallError, RepairedFile};
+use hivemind_sections::catalog::Viewpoint;
 use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::role::{
     Apply, InstalledRole, ProblemReporter, Role, RoleContext, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue,
@@ -56,7 +57,11 @@ impl Role for HostsFile {
         for (member, published) in view.hosts() {
             let Some(section) = published.config.section(&HostSection::kind()) else { continue };
             match HostSection::decode(&section.body) {
-                Ok(section) => hosts.entries.extend(section.addresses.into_iter().map(|address| (address, member.name.to_string()))),
+                Ok(section) => {
+                    let placement = Viewpoint::from(view).placement_of(member);
+                    let served = section.addresses.into_iter().filter(|address| placement.serves(*address));
+                    hosts.entries.extend(served.map(|address| (address, member.name.to_string())));
+                }
                 Err(error) => hosts.problems.push(format!("{} is left out, because its addresses are not valid: {error}", member.name)),
             }
         }

@@ -9,13 +9,13 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hivemind_sections::{HttpRoute, HttpSection, PublisherRules};
+use hivemind_sections::{HttpRoute, PublisherRules};
 use hivemind_template::LazyList;
 use hivemind_types::ids::NodeName;
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};
+use crate::data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 use crate::options::{Build, ClientSettings, TemplateOptions};
 
 /// The settings of the machine that decide about the content of the configuration.
@@ -117,6 +117,7 @@ pub struct ProxyConfig {
 pub(crate) struct Service {
     pub(crate) name: String,
     instances: LazyList<Backend>,
+    backups: Vec<Backend>,
 }
 
 impl Service {
@@ -132,14 +133,24 @@ impl Service {
         server_lines.pop();
         server_lines
     }
+
+    /// The directives `server` of the backups, each with its line break.
+    fn backup_lines(&self) -> String {
+        let mut lines = String::new();
+        for Backend { address, weight } in &self.backups {
+            let _ = writeln!(lines, "    server {address} weight={weight} max_fails=0 backup;");
+        }
+        lines
+    }
 }
 
 impl Serialize for Service {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut fields = serializer.serialize_struct("Service", 3)?;
+        let mut fields = serializer.serialize_struct("Service", 4)?;
         fields.serialize_field("name", &self.name)?;
         fields.serialize_field("instances", &self.instances)?;
         fields.serialize_field("server_lines", &self.server_lines())?;
+        fields.serialize_field("backup_lines", &self.backup_lines())?;
         fields.end()
     }
 }
@@ -199,7 +210,25 @@ struct Location {
 }
 
 /// A route, with the host that published it.
-type Claim<'a> = (&'a HostRoutes, &'a HttpRoute);
+struct Claim<'a> {
+    host: &'a HostRoutes,
+    route: &'a HttpRoute,
+    /// Whether any host that publishes this route gives it `near = true`.
+    is_near: bool,
+}
+
+/// Ends the name of the upstream with the nearest instances of a service. The label of a service has no underscore.
+const NEAR_SUFFIX: &str = "_near";
+
+/// Groups sorted instances by the name of their upstream.
+fn upstreams(instances: &[Instance], suffix: &str) -> HashMap<String, Vec<Backend>> {
+    let mut upstreams: HashMap<String, Vec<Backend>> = HashMap::new();
+    for group in instances.chunk_by(|a, b| a.service == b.service) {
+        let backends = group.iter().map(|Instance { address, weight, .. }| Backend { address: *address, weight: *weight });
+        upstreams.entry(format!("{}{suffix}", group[0].service)).or_default().extend(backends);
+    }
+    upstreams
+}
 
 impl ProxyConfig {
     /// The addresses for HTTP.
@@ -228,24 +257,33 @@ impl ProxyConfig {
     /// Computes the configuration. Also returns the lasting problems that the hosts have to solve. `webroot` is the folder with the files of
     /// ACME clients such as Certbot.
     pub fn new(data: &ProxyData, settings: &ConfigSettings, exclusions: &Exclusions, webroot: &Path) -> (Self, Vec<String>) {
+        Self::with_near_routes(data, &NearRoutes::default(), settings, exclusions, webroot)
+    }
+
+    /// Like [`new`](Self::new), with routes that prefer the nearest site.
+    pub fn with_near_routes(
+        data: &ProxyData,
+        near: &NearRoutes,
+        settings: &ConfigSettings,
+        exclusions: &Exclusions,
+        webroot: &Path,
+    ) -> (Self, Vec<String>) {
         let mut problems = Vec::new();
-        let claims = winning_claims(data, settings, &mut problems);
+        let claims = winning_claims(data, near, settings, &mut problems);
         for LocalInstance { host, service, address } in &data.local_instances {
             problems.push(format!(
                 "the instance of `{service}` on host {host} gets no requests: at its address {address}, this proxy reaches only itself; \
                  correct `addresses` in the host file of {host}"
             ));
         }
-        let mut instances: HashMap<&str, Vec<Backend>> = HashMap::new();
-        for group in data.instances.chunk_by(|a, b| a.service == b.service) {
-            let backends = group.iter().map(|Instance { address, weight, .. }| Backend { address: *address, weight: *weight });
-            instances.entry(&group[0].service).or_default().extend(backends);
-        }
+        let mut instances = upstreams(&data.instances, "");
+        instances.extend(upstreams(&near.instances, NEAR_SUFFIX));
+        let mut backups = upstreams(&near.backups, NEAR_SUFFIX);
         let local_services: BTreeSet<&str> = data.local_instances.iter().map(|instance| instance.service.as_str()).collect();
         let (mut used, mut missing) = (BTreeSet::new(), BTreeSet::new());
         let mut servers: BTreeMap<&str, Server> = BTreeMap::new();
         let (mut excluded_names, mut lacking_certificate) = (BTreeSet::new(), BTreeSet::new());
-        for ((name, path), (host, route)) in &claims {
+        for ((name, path), Claim { host, route, is_near }) in &claims {
             let name = *name;
             if let Some(reason) = exclusions.refused.reason_without(name) {
                 if excluded_names.insert(name) {
@@ -281,14 +319,15 @@ impl ProxyConfig {
                     host.host
                 ));
             }
-            // The answers of the DNS server would contain the local addresses.
-            let uses_dns = !local_services.contains(route.service.as_str());
+            // The answers of the DNS server would contain the local addresses, and be near to that server instead of this proxy.
+            let uses_dns = !is_near && !local_services.contains(route.service.as_str());
+            let upstream = if *is_near { format!("{}{NEAR_SUFFIX}", route.service) } else { route.service.clone() };
             let (target, dns_name) = match &unusable {
                 Some(_) => ("none", String::new()),
-                None => target(instances.get(route.service.as_str()), &route.service, settings, uses_dns),
+                None => target(instances.get(&upstream), &route.service, settings, uses_dns),
             };
             if target == "upstream" {
-                used.insert(route.service.as_str());
+                used.insert(upstream.clone());
             } else if target == "none" && unusable.is_none() && missing.insert(route.service.as_str()) {
                 let service = &route.service;
                 unusable = Some(format!(
@@ -304,7 +343,7 @@ impl ProxyConfig {
                 host: host.host.clone(),
                 path: path.to_string(),
                 tls: certificate.is_some(),
-                service: route.service.clone(),
+                service: upstream,
                 target,
                 dns_name,
                 // The values are written in quotes.
@@ -313,8 +352,11 @@ impl ProxyConfig {
         }
         servers.values_mut().for_each(Server::find_folder_routes);
         set_wildcard_certificates(&mut servers, &lacking_certificate);
-        let services =
-            used.iter().map(|&name| Service { name: name.to_owned(), instances: instances.remove(name).unwrap_or_default().into() });
+        let services = used.into_iter().map(|name| Service {
+            instances: instances.remove(&name).unwrap_or_default().into(),
+            backups: backups.remove(&name).unwrap_or_default(),
+            name,
+        });
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let config = ProxyConfig {
             listen: settings.listen.clone(),
@@ -365,6 +407,7 @@ fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>, lacking: &BTr
 /// The route for each server name and path. If several hosts claim one, the operator's rules decide, then the age of the member.
 fn winning_claims<'a>(
     data: &'a ProxyData,
+    near: &NearRoutes,
     settings: &ConfigSettings,
     problems: &mut Vec<String>,
 ) -> BTreeMap<(&'a str, Cow<'a, str>), Claim<'a>> {
@@ -373,17 +416,19 @@ fn winning_claims<'a>(
     // The oldest member that publishes a server name decides about all its paths, unless a rule of the operator is about the name.
     let mut owners: HashMap<&str, &NodeName> = HashMap::new();
     // Without rules, a host that shares its routes with an earlier one adds nothing, unless they caused a problem.
-    let mut accepted: HashSet<*const HttpSection> = HashSet::new();
+    let mut accepted = HashSet::new();
     for host in &data.hosts {
         if let Some(error) = &host.error {
             problems.push(format!("the HTTP routes of host {} are not valid, so its last valid ones are used: {error}", host.host));
         }
-        let section = Arc::as_ptr(&host.section);
+        let near_positions = near.positions.get(&host.host);
+        let section = (Arc::as_ptr(&host.section), near_positions);
         if accepted.contains(&section) {
             continue;
         }
         let known_problems = problems.len();
-        for route in &host.section.routes {
+        for (position, route) in host.section.routes.iter().enumerate() {
+            let is_near = near_positions.is_some_and(|positions| positions.contains(&position));
             let shown = |name: &str| format!("`{name}{}` of host {}", route.path, host.host);
             // All sections were checked.
             let Some(path) = route.decoded_path() else { continue };
@@ -403,9 +448,12 @@ fn winning_claims<'a>(
                         "the route {} is left out: the host may not publish this name; add it to `roles.nginx.publishers`",
                         shown(name)
                     ));
-                } else if let Some((winner, first)) = claims.get(&(name.as_str(), path.clone())) {
+                } else if let Some(Claim { host: winner, route: first, is_near: is_any_near }) =
+                    claims.get_mut(&(name.as_str(), path.clone()))
+                {
                     // All hosts of a service can publish its route, so that it does not depend on one of them.
                     if (&first.service, &first.certificate, &first.headers) == (&route.service, &route.certificate, &route.headers) {
+                        *is_any_near |= is_near;
                         continue;
                     }
                     problems.push(format!(
@@ -423,7 +471,7 @@ fn winning_claims<'a>(
                     ));
                 } else {
                     owners.entry(name).or_insert(&host.host);
-                    claims.insert((name, path.clone()), (host, route));
+                    claims.insert((name, path.clone()), Claim { host, route, is_near });
                 }
             }
         }

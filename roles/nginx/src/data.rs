@@ -20,6 +20,18 @@ pub struct ProxyData {
     pub local_instances: Vec<LocalInstance>,
 }
 
+/// What the routes with `near = true` add to [`ProxyData`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NearRoutes {
+    /// The positions of these routes among those of each host.
+    pub positions: BTreeMap<NodeName, BTreeSet<usize>>,
+    /// The instances of their services in the nearest site, sorted by service and host.
+    pub instances: Vec<Instance>,
+    /// For a service with only one such instance, those of the next site. They get the requests that it fails.
+    pub backups: Vec<Instance>,
+}
+
 /// The routes that a host publishes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostRoutes {
@@ -62,24 +74,13 @@ impl ProxyData {
     /// The first limit or rule that the data breaks.
     pub fn check(&self) -> Result<(), SectionError> {
         self.hosts.iter().try_for_each(|host| host.section.check())?;
-        let check = |service| ServiceSection { services: vec![service] }.check();
-        self.local_instances.iter().try_for_each(|instance| check(Service::new(&instance.service, instance.address.port())))?;
-        self.instances
-            .iter()
-            .try_for_each(|instance| check(Service { weight: instance.weight, ..Service::new(&instance.service, instance.address.port()) }))
+        self.local_instances.iter().try_for_each(|instance| check_service(Service::new(&instance.service, instance.address.port())))?;
+        self.instances.iter().try_for_each(Instance::check)
     }
 
     /// Whether an address of a service gets no requests any more in `next`.
     pub(crate) fn loses_instance_in(&self, next: &ProxyData) -> bool {
-        // Usually, the lists differ only in a short part.
-        let (last, next) = (&self.instances, &next.instances);
-        let start = last.iter().zip(next).take_while(|(a, b)| a == b).count();
-        let end = last[start..].iter().rev().zip(next[start..].iter().rev()).take_while(|(a, b)| a == b).count();
-        let mut missing: BTreeSet<_> = last[start..last.len() - end].iter().map(|one| (one.address, &*one.service)).collect();
-        for one in next {
-            missing.remove(&(one.address, &*one.service));
-        }
-        !missing.is_empty()
+        loses_instance(&self.instances, &next.instances)
     }
 
     /// The certificates that routes name, with the server names that use them.
@@ -92,6 +93,42 @@ impl ProxyData {
         }
         certificates
     }
+}
+
+impl NearRoutes {
+    /// Like [`ProxyData::check`].
+    ///
+    /// # Errors
+    /// The first limit or rule that the data breaks.
+    pub fn check(&self) -> Result<(), SectionError> {
+        self.instances.iter().chain(&self.backups).try_for_each(Instance::check)
+    }
+
+    /// Like [`ProxyData::loses_instance_in`]. That includes the return of requests to a nearer site.
+    pub(crate) fn loses_instance_in(&self, next: &NearRoutes) -> bool {
+        loses_instance(&self.instances, &next.instances)
+    }
+}
+
+impl Instance {
+    fn check(&self) -> Result<(), SectionError> {
+        check_service(Service { weight: self.weight, ..Service::new(&self.service, self.address.port()) })
+    }
+}
+
+fn check_service(service: Service) -> Result<(), SectionError> {
+    ServiceSection { services: vec![service] }.check()
+}
+
+fn loses_instance(last: &[Instance], next: &[Instance]) -> bool {
+    // Usually, the lists differ only in a short part.
+    let start = last.iter().zip(next).take_while(|(a, b)| a == b).count();
+    let end = last[start..].iter().rev().zip(next[start..].iter().rev()).take_while(|(a, b)| a == b).count();
+    let mut missing: BTreeSet<_> = last[start..last.len() - end].iter().map(|one| (one.address, &*one.service)).collect();
+    for one in next {
+        missing.remove(&(one.address, &*one.service));
+    }
+    !missing.is_empty()
 }
 
 #[cfg(test)]

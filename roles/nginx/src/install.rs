@@ -16,7 +16,7 @@ use thiserror::Error;
 
 use crate::certificates::Certificates;
 use crate::config::{ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
-use crate::data::{HostRoutes, ProxyData};
+use crate::data::{HostRoutes, NearRoutes, ProxyData};
 use crate::incremental_render::IncrementalRenderer;
 use crate::main_file::MainFile;
 use crate::options::{ClientSettings, TemplateOptions};
@@ -117,6 +117,8 @@ pub struct Installer {
     /// When the first certificate of the last configuration expires, in seconds since 1970.
     pub(crate) first_expiry: Option<u64>,
     hosts: Vec<Arc<HostRoutes>>,
+    /// Belongs to the data of the current installation.
+    near: NearRoutes,
     certificates: Certificates,
     /// Whether the operator's own files set the size of the hash table of server names.
     has_server_names_hash: bool,
@@ -136,6 +138,7 @@ impl Installer {
             refused: RefusedRoutes::default(),
             first_expiry: None,
             hosts: Vec::new(),
+            near: NearRoutes::default(),
             certificates,
             has_server_names_hash: false,
             renderer: IncrementalRenderer::default(),
@@ -176,6 +179,15 @@ impl Installer {
     /// # Errors
     /// [`InstallError`]. nginx then keeps its last configuration.
     pub async fn install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
+        self.install_with_near_routes(data, &NearRoutes::default()).await
+    }
+
+    /// Like [`install`](Self::install), with routes that prefer the nearest site.
+    ///
+    /// # Errors
+    /// [`InstallError`]. nginx then keeps its last configuration.
+    pub async fn install_with_near_routes(&mut self, data: &ProxyData, near: &NearRoutes) -> Result<Installed, InstallError> {
+        self.near.clone_from(near);
         let template = load_template(self.files.template.as_deref())?;
         let main_file = MainFile::read(&self.files.main_file).map_err(|error| file_error("read", &self.files.main_file, error))?;
         self.has_server_names_hash = main_file.sets_server_names_hash(&self.files.config);
@@ -238,7 +250,7 @@ impl Installer {
         }
         self.first_expiry = expiries.into_iter().min();
         let exclusions = Exclusions { refused: self.refused.clone(), certificates, server_names_hash: self.has_server_names_hash };
-        let (mut config, others) = ProxyConfig::new(data, &self.content, &exclusions, &self.files.webroot);
+        let (mut config, others) = ProxyConfig::with_near_routes(data, &self.near, &self.content, &exclusions, &self.files.webroot);
         config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());
         problems.extend(others);
         let text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };

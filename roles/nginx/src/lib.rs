@@ -33,7 +33,7 @@ mod role;
 mod service;
 
 pub use config::{Certificate, ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
-pub use data::{HostRoutes, Instance, LocalInstance, ProxyData};
+pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 #[cfg(feature = "io")]
 pub use descriptor::{DEFAULT_CERTIFICATES, ROLE};
 pub use incremental_render::IncrementalRenderer;

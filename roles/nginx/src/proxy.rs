@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::config::ConfigSettings;
-use crate::data::ProxyData;
+use crate::data::{NearRoutes, ProxyData};
 use crate::install::{InstallError, Installed, Installer};
 use crate::options::ClientSettings;
 use crate::program::ProgramError;
@@ -186,6 +186,19 @@ fn metrics(counters: Counters) -> Vec<Metric> {
     .collect()
 }
 
+/// All that a state wants of nginx.
+#[derive(PartialEq)]
+struct Routing {
+    data: ProxyData,
+    near: NearRoutes,
+}
+
+impl Routing {
+    fn loses_instance_in(&self, next: &Routing) -> bool {
+        self.data.loses_instance_in(&next.data) || self.near.loses_instance_in(&next.near)
+    }
+}
+
 /// What installs the configurations.
 enum Target {
     Own(Box<Installer>),
@@ -194,10 +207,10 @@ enum Target {
 
 impl Target {
     /// The error says what to do.
-    async fn install(&mut self, data: &ProxyData) -> Result<Installed, String> {
+    async fn install(&mut self, Routing { data, near }: &Routing) -> Result<Installed, String> {
         match self {
-            Target::Own(installer) => installer.install(data).await.map_err(|error| direct_error(&error)),
-            Target::Service(client) => client.install(data).await.map_err(|error| error.to_string()),
+            Target::Own(installer) => installer.install_with_near_routes(data, near).await.map_err(|error| direct_error(&error)),
+            Target::Service(client) => client.install(data, near).await.map_err(|error| error.to_string()),
         }
     }
 
@@ -229,7 +242,7 @@ impl Task {
     /// Runs until the sender of the states is dropped.
     async fn run(&mut self) {
         // `None` until nginx has a configuration.
-        let mut installed: Option<ProxyData> = None;
+        let mut installed: Option<Routing> = None;
         let (mut retry, mut backoff) = (None::<Duration>, RETRIES);
         let mut next_attempt = Instant::now() + self.delays.check;
         loop {
@@ -241,16 +254,16 @@ impl Task {
                 self.target.retry_refused();
                 next_attempt = Instant::now() + self.delays.check;
             }
-            let Some(data) = self.collect(installed.as_ref()).await else { continue };
-            if !is_due && retry.is_none() && installed.as_ref() == Some(&data) {
+            let Some(routing) = self.collect(installed.as_ref()).await else { continue };
+            if !is_due && retry.is_none() && installed.as_ref() == Some(&routing) {
                 continue;
             }
             self.count(|counters| counters.pending = counters.pending.or(Some(Instant::now())));
-            let result = self.target.install(&data).await;
+            let result = self.target.install(&routing).await;
             retry = match result {
                 Ok(result) => {
                     if result.is_reloaded {
-                        let (server_names, instances) = (result.server_names, data.instances.len());
+                        let (server_names, instances) = (result.server_names, routing.data.instances.len());
                         tracing::info!(server_names, instances, "nginx uses a new configuration");
                         self.count(|counters| (counters.reloads, counters.loaded) = (counters.reloads + 1, Some(Instant::now())));
                     }
@@ -258,7 +271,7 @@ impl Task {
                     self.count(|counters| counters.first_expiry = self.target.first_expiry());
                     let has_problems = !result.problems.is_empty();
                     self.problems.set(result.problems);
-                    installed = Some(data);
+                    installed = Some(routing);
                     backoff = if has_problems { Backoff::new(MAX_BACKOFF, MAX_BACKOFF) } else { RETRIES };
                     has_problems.then_some(MAX_BACKOFF)
                 }
@@ -273,22 +286,22 @@ impl Task {
     }
 
     /// Waits until the changes end, or must not wait any longer. `None` while the node does not know all hosts.
-    async fn collect(&mut self, installed: Option<&ProxyData>) -> Option<ProxyData> {
+    async fn collect(&mut self, installed: Option<&Routing>) -> Option<Routing> {
         let start = Instant::now();
         loop {
             let state = Arc::clone(&self.states.borrow_and_update());
             if !state.is_complete {
                 return None;
             }
-            let data = state.data();
-            let removes_instance = installed.is_some_and(|installed| installed.loses_instance_in(&data));
+            let routing = Routing { data: state.data(), near: state.near_routes() };
+            let removes_instance = installed.is_some_and(|installed| installed.loses_instance_in(&routing));
             let longest = if removes_instance { self.delays.longest.min(REMOVAL_DELAY) } else { self.delays.longest };
             let end = (Instant::now() + self.delays.quiet).min(start + longest);
-            if installed == Some(&data) || Instant::now() >= end {
-                return Some(data);
+            if installed == Some(&routing) || Instant::now() >= end {
+                return Some(routing);
             }
             tokio::select! {
-                () = sleep_until(end) => return Some(data),
+                () = sleep_until(end) => return Some(routing),
                 changed = self.states.changed() => if changed.is_err() { return None },
             }
         }

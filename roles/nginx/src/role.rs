@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use hivemind_sections::catalog::{CatalogHost, HostServices};
-use hivemind_sections::{HostSection, HttpSection, Readiness, Section as _, ServiceInstance, ServiceInstances};
+use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
+use hivemind_sections::{HostSection, HttpRoutes, HttpSection, Readiness, Section as _, ServiceInstance, ServiceInstances};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
+use hivemind_types::wire::member_info::MemberInfo;
 use imbl::OrdMap;
 
-use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};
+use crate::data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 
 /// The pure half of the role `nginx`.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +29,8 @@ pub struct ProxyState {
     hosts: OrdMap<NodeId, Arc<HostRoutes>>,
     /// The same hosts, the oldest members first.
     hosts_by_age: OrdMap<(u64, NodeName, NodeId), Arc<HostRoutes>>,
+    /// The positions of the routes with `near = true`, for the hosts that have some.
+    near_positions: OrdMap<NodeId, BTreeSet<usize>>,
     /// The number of routes that name each service.
     route_counts: OrdMap<String, usize>,
     instances: ServiceInstances,
@@ -45,6 +48,8 @@ pub struct ProxyState {
 #[derive(Debug, PartialEq)]
 struct ProxiedService {
     served: Vec<Instance>,
+    near: Vec<Instance>,
+    backups: Vec<Instance>,
     local: Vec<LocalInstance>,
 }
 
@@ -58,6 +63,22 @@ impl ProxyState {
         }
         data.local_instances.sort_unstable();
         data
+    }
+
+    /// The routes of the [data](Self::data) that prefer the nearest site, and their instances.
+    pub fn near_routes(&self) -> NearRoutes {
+        let mut near = NearRoutes::default();
+        let mut services = BTreeSet::new();
+        for (node, positions) in &self.near_positions {
+            let Some(host) = self.hosts.get(node) else { continue };
+            near.positions.insert(host.host.clone(), positions.clone());
+            services.extend(positions.iter().filter_map(|position| host.section.routes.get(*position)).map(|route| &route.service));
+        }
+        for service in services.into_iter().filter_map(|service| self.services.get(service)) {
+            near.instances.extend_from_slice(&service.near);
+            near.backups.extend_from_slice(&service.backups);
+        }
+        near
     }
 
     /// The hosts whose services are missing in the [data](Self::data). Each text says what to do.
@@ -87,12 +108,20 @@ impl ProxyState {
             !is_forbidden
         });
         let name: Arc<str> = service.into();
-        let served: Vec<_> =
-            served.iter().map(|one| Instance { service: Arc::clone(&name), address: one.address, weight: one.weight }).collect();
+        let convert = |instances: &[&ServiceInstance]| -> Vec<Instance> {
+            instances.iter().map(|one| Instance { service: Arc::clone(&name), address: one.address, weight: one.weight }).collect()
+        };
+        let near = nearest(served.iter().copied(), |one| one.distance.clone());
+        // A request has two attempts, so it can reach a backup only after a single instance.
+        let backups = match near[..] {
+            [only] => nearest(served.iter().copied().filter(|one| one.distance > only.distance), |one| one.distance.clone()),
+            _ => Vec::new(),
+        };
         if served.is_empty() && local.is_empty() {
             self.services.remove(service);
         } else {
-            self.services.insert(service.to_owned(), Arc::new(ProxiedService { served, local }));
+            let proxied = ProxiedService { served: convert(&served), near: convert(&near), backups: convert(&backups), local };
+            self.services.insert(service.to_owned(), Arc::new(proxied));
         }
     }
 
@@ -108,7 +137,14 @@ impl ProxyState {
 
     fn update_host(&mut self, view: &View, node: NodeId) {
         let last = self.hosts.get(&node);
-        let mut host = host_routes(view, node, last.map(|last| &last.section));
+        let (mut host, near) = host_routes(view, node, last.map(|last| &last.section)).unzip();
+        // The last valid routes keep their options.
+        if host.as_ref().is_none_or(|host| host.error.is_none()) {
+            match near.filter(|near| !near.is_empty()) {
+                Some(near) => self.near_positions.insert(node, near),
+                None => self.near_positions.remove(&node),
+            };
+        }
         if host.as_ref() == last.map(|last| &**last) {
             return;
         }
@@ -143,16 +179,32 @@ fn unusable_services(view: &View, node: NodeId) -> Option<String> {
         .then(|| format!("the services of {} get no requests, because it has no address; add `addresses` to its host file", host.name))
 }
 
-/// `None` if the host has no routes. If its section is invalid, the last valid one is still used.
-fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<HostRoutes> {
-    let member = view.cluster_state.member(node)?;
+/// The routes of a host, and the positions of those with `near = true`. `None` if it has no routes for this proxy. If its section is
+/// invalid, the last valid one is still used.
+fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<(HostRoutes, BTreeSet<usize>)> {
+    let member = view.member(node).filter(|member| !is_private_to_other_ship(view, member))?;
     let section = view.configs.get(&node)?.config.section(&HttpSection::kind())?;
-    let (section, error) = match HttpSection::decode(&section.body) {
-        Ok(section) => (Arc::new(section), None),
-        Err(error) => (last.cloned().unwrap_or_default(), Some(error.to_string())),
+    let (section, near, error) = match HttpRoutes::decode(&section.body) {
+        Ok(routes) => (Arc::new(routes.section), routes.near, None),
+        Err(error) => (last.cloned().unwrap_or_default(), BTreeSet::new(), Some(error.to_string())),
     };
     let host = HostRoutes { host: member.name.clone(), joined: member.first_joined.0, section, error };
-    (!host.section.routes.is_empty() || host.error.is_some()).then_some(host)
+    (!host.section.routes.is_empty() || host.error.is_some()).then_some((host, near))
+}
+
+/// Whether only its own ship can send requests to a host. Elsewhere, its routes would lack instances, or conflict with those of other ships.
+fn is_private_to_other_ship(view: &View, member: &MemberInfo) -> bool {
+    let is_usable = |host: CatalogHost| !host.usable_addresses().is_empty() || host.instances().any(|one| !one.addresses.is_empty());
+    Viewpoint::from(view).placement_of(member).is_on_other_ship && !CatalogHost::of(view, member.node).is_some_and(is_usable)
+}
+
+/// Whether all members run on the machine of this node.
+fn is_on_one_machine(view: &View, own: &MemberInfo) -> bool {
+    let is_on_loopback = |member: &MemberInfo| member.addresses.iter().all(|address| address.ip().is_loopback());
+    if own.is_aboard() {
+        return is_on_loopback(own) && view.cluster_state.voters().all(|voter| view.member(voter).is_some_and(is_on_loopback));
+    }
+    !own.is_behind_nat() && is_on_loopback(own)
 }
 
 impl Role for Nginx {
@@ -172,9 +224,9 @@ impl Role for Nginx {
         state.instances = last.instances.update(view, changed);
         let own = view.cluster_state.member(view.node);
         state.own_host = own.map(|own| own.name.clone());
-        state.is_on_one_machine =
-            own.is_some_and(|own| !own.is_behind_nat() && own.addresses.iter().all(|address| address.ip().is_loopback()));
-        if changed.everything {
+        state.is_on_one_machine = own.is_some_and(|own| is_on_one_machine(view, own));
+        let affects_all = Viewpoint::may_have_moved(view, changed);
+        if affects_all {
             let removed: Vec<NodeId> = last.hosts.keys().filter(|node| !view.configs.contains_key(*node)).copied().collect();
             view.configs.keys().copied().chain(removed).for_each(|node| state.update_host(view, node));
             state.unusable_hosts.clear();
@@ -188,7 +240,7 @@ impl Role for Nginx {
         let mut services = BTreeSet::new();
         let is_same_proxy = (&state.own_host, state.is_on_one_machine) == (&last.own_host, last.is_on_one_machine);
         for instances in [&last.instances, &state.instances] {
-            if changed.everything || !is_same_proxy {
+            if affects_all || !is_same_proxy {
                 services.extend(instances.iter().map(|instance| instance.service.clone()));
             } else {
                 services.extend(changed.nodes().flat_map(|node| instances.on_host(node)).map(|instance| instance.service.clone()));

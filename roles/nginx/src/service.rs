@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use crate::config::ConfigSettings;
-use crate::data::ProxyData;
+use crate::data::{NearRoutes, ProxyData};
 use crate::install::{InstallError, InstallFiles, Installed, Installer};
 use crate::options::ClientSettings;
 
@@ -43,6 +43,8 @@ struct Request {
     #[serde(default)]
     clients: ClientSettings,
     data: ProxyData,
+    #[serde(default)]
+    near: NearRoutes,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -70,9 +72,9 @@ impl ServiceClient {
         ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE), first_expiry: None }
     }
 
-    pub(crate) async fn install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
+    pub(crate) async fn install(&mut self, data: &ProxyData, near: &NearRoutes) -> Result<Installed, InstallError> {
         let id = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros() as u64);
-        let request = Request { id, content: self.content.clone(), clients: self.clients.clone(), data: data.clone() };
+        let request = Request { id, content: self.content.clone(), clients: self.clients.clone(), data: data.clone(), near: near.clone() };
         let bytes = serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
         let start = Instant::now();
         while start.elapsed() < RESPONSE_TIMEOUT {
@@ -128,7 +130,7 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
                 let mut installer = Installer::new(files.clone(), request.content).with_client_settings(request.clients);
-                let result = installer.install(&request.data).await;
+                let result = installer.install_with_near_routes(&request.data, &request.near).await;
                 first_expiry = installer.first_expiry;
                 result.map_err(|error| error.to_string())
             }
@@ -158,7 +160,7 @@ fn read_request(path: &Path) -> Result<Request, InstallError> {
 
 /// Checks what the daemon wrote with the limits that apply between hosts, and the owner of the template.
 fn check(request: &Request, template: Option<&Path>) -> Result<(), String> {
-    request.data.check().map_err(|error| format!("the request of the daemon is not valid: {error}"))?;
+    request.data.check().and_then(|()| request.near.check()).map_err(|error| format!("the request of the daemon is not valid: {error}"))?;
     let zone = &request.content.zone;
     if request.content.listen.is_empty() || dns_names::parse_absolute(zone).as_deref() != Ok(&format!("{zone}.")) {
         return Err("the request of the daemon has no listen address or no valid zone".to_owned());
@@ -232,6 +234,7 @@ mod tests {
             ("/data/hosts/0/section/routes/0/certificate", json!("../key")),
             ("/data/instances/0/service", json!(bad)),
             ("/data/instances/0/weight", json!(0)),
+            ("/near", json!({ "positions": {}, "instances": [], "backups": [{ "service": bad, "address": "10.0.0.1:80", "weight": 1 }] })),
             ("/content/zone", json!(bad)),
             ("/content/listen", json!([])),
             ("/content/resolvers", json!([bad])),

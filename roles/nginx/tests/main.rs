@@ -4,3 +4,4 @@
 mod configuration;
 mod incremental_updates;
 mod local_addresses;
+mod sites;

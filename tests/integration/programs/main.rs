@@ -36,6 +36,7 @@ mod man_pages;
 mod many_readers;
 mod membership;
 mod metrics;
+mod near_first;
 mod problems;
 mod protection;
 mod purge;

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_nginx::{
-    ConfigSettings, Delays, HostRoutes, InstallError, InstallFiles, InstalledBy, Installer, Instance, PrivateNginx, ProgramError, Proxy,
-    ProxyData, ProxyState,
+    ConfigSettings, Delays, HostRoutes, InstallError, InstallFiles, InstalledBy, Installer, Instance, NearRoutes, PrivateNginx,
+    ProgramError, Proxy, ProxyData, ProxyState,
 };
 use hivemind_sections::{HttpRoute, HttpSection};
 use hivemind_test_support::time_limit::TimedCommand as _;
@@ -116,6 +116,23 @@ async fn requests_follow_the_routes_and_instances() {
     data.instances[1].address = two.address;
     assert!(installer.install(&data).await.unwrap().is_reloaded);
     assert!(fixture.get("www.example.org", "/").1.starts_with("two "));
+}
+
+#[tokio::test]
+async fn a_near_route_uses_another_site_only_if_its_last_instance_fails() {
+    let fixture = Fixture::new().await;
+    let backends = ["near", "far"].map(Backend::start);
+    let data = ProxyData { hosts: vec![host("web1", 1, &[route("a.org", "/", "web")])], ..ProxyData::default() };
+    let mut near = NearRoutes::default();
+    near.positions.insert(data.hosts[0].host.clone(), [0].into());
+    near.backups = vec![instance("web", backends[1].address)];
+    for (address, expected) in [(backends[0].address, "near "), (free_address(), "far ")] {
+        near.instances = vec![instance("web", address)];
+        fixture.installer().install_with_near_routes(&data, &near).await.unwrap();
+        for _ in 0..8 {
+            assert!(fixture.get("a.org", "/").1.starts_with(expected));
+        }
+    }
 }
 
 #[tokio::test]

@@ -226,11 +226,30 @@ pub struct ListedInstance {
     /// Since when its host is down, in milliseconds since 1970. The other fields are the last known ones. Only in lists with `down=true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub down_since_ms: Option<u64>,
+    /// The site of its host. Missing if that has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// Orders the other sites by their round trips; a lower number is nearer. Missing in the site of the node that the client has asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub distance: Option<u16>,
+    /// Its private addresses, if it is in another site that is behind NAT. They are not in `addresses`. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<String>")]
+    pub withheld_addresses: Vec<IpAddr>,
 }
 
 impl From<InstanceDetail> for ListedInstance {
     fn from(detail: InstanceDetail) -> Self {
-        ListedInstance { detail: detail.into(), written_name: None, host_name: None, only_in_dns: false, down_since_ms: None }
+        ListedInstance {
+            detail: detail.into(),
+            written_name: None,
+            host_name: None,
+            only_in_dns: false,
+            down_since_ms: None,
+            site: None,
+            distance: None,
+            withheld_addresses: Vec::new(),
+        }
     }
 }
 
@@ -247,16 +266,19 @@ impl ListedInstance {
 
     /// Its host name, or its IP addresses with commas between them.
     pub fn shown_addresses(&self) -> String {
-        let addresses = self.detail.instance.addresses.iter().map(ToString::to_string);
+        let addresses = self.detail.instance.addresses.iter().chain(&self.withheld_addresses).map(ToString::to_string);
         addresses.chain(self.host_name.clone()).collect::<Vec<_>>().join(",")
     }
 
     /// Why proxies do not get the instance, or get it although it may not work.
     pub fn reason(&self) -> Option<String> {
         let instance = &self.detail.instance;
+        let is_withheld = instance.addresses.is_empty() && !self.withheld_addresses.is_empty();
         match &self.host_name {
             Some(name) if self.only_in_dns => Some(format!("its address is the name {name}, which only DNS gives to clients")),
             Some(_) => Some(instance.state_reason()),
+            None if is_withheld && instance.status == ServiceStatus::Unknown => Some(instance.state_reason()),
+            None if is_withheld => Some(format!("its address is private, and is served only in the site {}", self.site.as_deref()?)),
             None => instance.left_out().or_else(|| instance.doubt().map(str::to_owned)),
         }
     }

@@ -92,6 +92,10 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
     printer.data(&list, |ServiceList { services, failed, down }| {
         let instances = || services.services.iter().chain(down.iter().flatten());
         let has_registered = instances().any(|listed| origin(listed).is_some());
+        let has_sites = instances().any(|listed| listed.site.is_some());
+        let mut headers = vec!["SERVICE", "HOST", "HOST STATE", "ADDRESSES", "PORT", "TAGS", "STATUS", "SERVED"];
+        headers.extend(has_sites.then_some("SITE"));
+        headers.extend(has_registered.then_some("REGISTERED"));
         let row = |listed: &ListedInstance| {
             let service = &listed.detail.instance;
             let port = service.port.to_string();
@@ -101,6 +105,7 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
             let served = match service.served {
                 true => "yes",
                 false if listed.only_in_dns => "in DNS",
+                false if service.addresses.is_empty() && !listed.withheld_addresses.is_empty() => "not here",
                 false => "no",
             };
             let tags: Vec<String> = listed.all_tags().iter().filter_map(|tag| names::dns_part(tag)).collect();
@@ -118,19 +123,19 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
                 status,
                 served.to_owned(),
             ];
-            columns.into_iter().chain(registered).collect()
+            let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
+            columns.into_iter().chain(site).chain(registered).collect()
         };
         let mut rows: Vec<Vec<String>> = instances().map(row).collect();
         // Without the feature `hosts-2`, only the names of the services are known.
         for DownHost { failure: failed, .. } in failed.iter().flatten().filter(|host| host.member.is_none()) {
             let Some(host) = services.former.iter().find(|host| host.host == failed.name) else { continue };
             let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
-            let row = |service: &String| [service, &host.host, &state, "", "", "", "unknown", "no", ""].map(str::to_owned);
-            rows.extend(host.services.iter().map(|service| row(service)[..8 + usize::from(has_registered)].to_vec()));
+            let row = |service: &String| [service, &host.host, &state, "", "", "", "unknown", "no", "", ""].map(str::to_owned);
+            rows.extend(host.services.iter().map(|service| row(service)[..headers.len()].to_vec()));
         }
         rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
-        let headers = ["SERVICE", "HOST", "HOST STATE", "ADDRESSES", "PORT", "TAGS", "STATUS", "SERVED", "REGISTERED"];
-        table(if has_registered { &headers } else { &headers[..8] }, rows)
+        table(&headers, rows)
     })?;
     note_if_incomplete(printer, list.services.complete, "services");
     Ok(())

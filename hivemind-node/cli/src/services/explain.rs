@@ -1,14 +1,16 @@
 //! `hivemind explain`: which hosts a DNS name or an HTTP server name leads to, and what is left out and why.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
 use hivemind_api::model::{ConfigDetail, Configs, FormerHost, ListedInstance, Member, MemberProblem, MemberState, Problems, Registration};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
 use hivemind_sections::catalog::names::{self, ServiceNames};
-use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, dns_names};
+use hivemind_sections::catalog::{Distance, is_site_local};
+use hivemind_sections::dns_names::reversed_address;
+use hivemind_sections::{DnsSection, HostSection, HttpRoutes, HttpSection, Section, dns_names};
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
@@ -43,6 +45,15 @@ struct Published {
     left_out: Option<String>,
     /// Why clients get it although it may not work.
     doubt: Option<&'static str>,
+    /// Whether it has a private address of a site behind NAT, which only clients in that site get.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    only_aboard: bool,
+}
+
+impl Published {
+    fn new(host: &str, source: &'static str, data: String) -> Self {
+        Published { host: host.to_owned(), source, data, left_out: None, doubt: None, only_aboard: false }
+    }
 }
 
 pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str, printer: &Printer) -> Result<(), CliError> {
@@ -52,8 +63,13 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
     let zones = zones_in_settings(server).filter(|_| !is_in_zone(&name, "consul"));
     let is_refused = reversed.is_none() && zones.as_ref().is_some_and(|zones| !zones.iter().any(|zone| is_in_zone(&name, zone)));
     let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
-    let mut published: Vec<Published> =
-        services.services.iter().filter(|instance| !is_refused && is_name_of(instance, &name)).map(of_instance).collect();
+    let near_name = service_name_of_near(&name);
+    let service_name = near_name.as_ref().unwrap_or(&name);
+    let instances: Vec<_> = services.services.iter().filter(|instance| !is_refused && is_name_of(instance, service_name)).collect();
+    let mut published: Vec<Published> = instances.iter().copied().map(of_instance).collect();
+    if near_name.is_some() {
+        prefer_nearest_site(&mut published, &instances);
+    }
     let served: BTreeSet<&str> = services
         .services
         .iter()
@@ -61,7 +77,7 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         .filter(|instance| instance.served)
         .map(|instance| instance.name.as_str())
         .collect();
-    let is_former = |former: &&FormerHost| !is_refused && former.services.iter().any(|service| may_be_name_of(service, &name));
+    let is_former = |former: &&FormerHost| !is_refused && former.services.iter().any(|service| may_be_name_of(service, service_name));
     let former: Vec<FormerHost> = services.former.iter().filter(is_former).cloned().collect();
     let failed = if former.is_empty() { Vec::new() } else { fetch_failed(client).await? };
     let configs: Configs = fetch_all(client, "/api/v1/configs").await?;
@@ -76,8 +92,13 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         }
     }
     prefer_exact_names(&mut published);
-    if published.iter().filter(|one| address_type(one).is_some()).count() > 1 {
-        prefer_running_hosts(&mut published, &fetch_members(client).await?.members);
+    if near_name.is_some() {
+        prefer_own_records(&mut published);
+    }
+    if published.iter().any(|one| matches!(one.source, "host" | "dns")) {
+        let members = fetch_members(client).await?.members;
+        prefer_running_hosts(&mut published, &members);
+        mark_private_addresses(&mut published, &members, reversed);
     }
     let Problems { mut problems, .. } = client.get("/api/v1/problems").await?;
     let shown_name = name.trim_end_matches('.');
@@ -102,6 +123,7 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         let row = |published: &Published| {
             let answer = match &published.left_out {
                 Some(reason) => format!("left out: {reason}"),
+                None if published.only_aboard => format!("its private address is answered only in the site of {}", published.host),
                 None if published.doubt.is_some() => format!("answered, but only because {}", published.doubt.unwrap_or_default()),
                 None if explanation.problems.is_empty() => "answered".to_owned(),
                 None => "answered, unless a problem below says otherwise".to_owned(),
@@ -156,22 +178,11 @@ fn is_ip(word: &str) -> bool {
     word.parse::<IpAddr>().is_ok()
 }
 
-/// The address whose reverse name this is (RFC 1035, section 3.5, and RFC 3596, section 2.5).
-fn reversed_address(name: &str) -> Option<IpAddr> {
-    if let Some(labels) = name.strip_suffix(".in-addr.arpa.") {
-        let bytes: Vec<&str> = labels.split('.').rev().collect();
-        return bytes.join(".").parse::<Ipv4Addr>().ok().map(IpAddr::V4);
-    }
-    let digits: String = name.strip_suffix(".ip6.arpa.")?.split('.').rev().collect();
-    let number = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32)?;
-    Some(IpAddr::V6(number.into()))
-}
-
 /// The name to which the reverse name of an address leads, if the host publishes the address.
 fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published> {
     let host = config.config.host.clone();
     let has_address = section::<HostSection>(config).is_some_and(|section| section.addresses.contains(&ip));
-    has_address.then(|| Published { data: format!("PTR to the node name of {host}"), host, source: "host", left_out: None, doubt: None })
+    has_address.then(|| Published::new(&host, "host", format!("PTR to the node name of {host}")))
 }
 
 /// The size of a section without entries, in bytes: `{"records":[]}`.
@@ -197,7 +208,50 @@ fn of_instance(listed: &ListedInstance) -> Published {
     if let Some(Registration { entry, author }) = &instance.registered {
         data += &format!(", registered as {entry} by {author}");
     }
-    Published { host: instance.host.clone(), source: "service", data, left_out, doubt: instance.doubt() }
+    if let Some(site) = &listed.site {
+        data += &format!(", in {site}");
+    }
+    let only_aboard = !listed.withheld_addresses.is_empty();
+    Published { left_out, doubt: instance.doubt(), only_aboard, ..Published::new(&instance.host, "service", data) }
+}
+
+/// `web.service.hive.` for `web.near.hive.`. A service, a tag or a host can also be called `near`.
+fn service_name_of_near(name: &str) -> Option<String> {
+    let (service, zone) = name.rsplit_once(".near.")?;
+    let is_other_name = zone.split('.').any(|label| matches!(label, "service" | "node"));
+    (!is_other_name).then(|| format!("{service}.service.{zone}"))
+}
+
+/// A name below `near` has only the instances of one site. Both lists have the same order.
+fn prefer_nearest_site(published: &mut [Published], instances: &[&ListedInstance]) {
+    let distance = |listed: &ListedInstance| Distance::new(listed.distance.unwrap_or_default(), listed.site.as_deref());
+    let answered: Vec<_> = published.iter_mut().zip(instances.iter().copied()).filter(|(one, _)| one.left_out.is_none()).collect();
+    let Some(nearest) = answered.iter().map(|(_, listed)| *listed).min_by_key(|listed| distance(listed)) else { return };
+    for (one, _) in answered.into_iter().filter(|(_, listed)| listed.site != nearest.site) {
+        one.left_out = Some(match &nearest.site {
+            Some(site) => format!("the site {site} is nearer"),
+            None => "the hosts without a site are nearer".to_owned(),
+        });
+    }
+}
+
+/// The records of a host file hide the instances at a name below `near`.
+fn prefer_own_records(published: &mut [Published]) {
+    if published.iter().any(|one| one.source == "dns") {
+        for one in published.iter_mut().filter(|one| one.source == "service") {
+            one.left_out = Some("a host file has records at this name".to_owned());
+        }
+    }
+}
+
+/// Marks the private addresses of hosts on ships. `reversed` is the address of a reverse name.
+fn mark_private_addresses(published: &mut [Published], members: &[Member], reversed: Option<IpAddr>) {
+    for one in published.iter_mut().filter(|one| one.source != "service") {
+        let address = reversed.or_else(|| one.data.rsplit(' ').next()?.parse().ok());
+        // Behind NAT, only a host with a site has addresses for its peers.
+        let is_aboard = members.iter().any(|member| member.name == one.host && member.behind_nat && !member.addresses.is_empty());
+        one.only_aboard = is_aboard && address.is_some_and(is_site_local);
+    }
 }
 
 /// The host that a name like `web1.node.hive.` belongs to.
@@ -208,7 +262,7 @@ fn host_of(name: &str) -> Option<NodeName> {
 
 /// The addresses, additional DNS records and HTTP routes of a host at a name. `served` are the services with instances that clients can use.
 fn of_config(config: &ConfigDetail, host: Option<&NodeName>, name: &str, served: &BTreeSet<&str>) -> Vec<Published> {
-    let published = |source, data| Published { host: config.config.host.clone(), source, data, left_out: None, doubt: None };
+    let published = |source, data| Published::new(&config.config.host, source, data);
     let is_own_name = host.is_some_and(|host| host.as_str() == config.config.host);
     let addresses: BTreeSet<String> = match section::<HostSection>(config).filter(|_| is_own_name) {
         Some(section) => section.addresses.iter().map(ToString::to_string).collect(),
@@ -217,13 +271,15 @@ fn of_config(config: &ConfigDetail, host: Option<&NodeName>, name: &str, served:
     let records = section::<DnsSection>(config).map(|section| section.records).unwrap_or_default();
     let records = records.iter().filter(|record| record.name == name);
     let records = records.map(|record| published("dns", format!("{} {}", record.data.type_name(), record.data)));
-    let routes = section::<HttpSection>(config).map(|section| section.routes).unwrap_or_default();
-    let routes = routes.iter().flat_map(|route| route.names.iter().map(move |server_name| (server_name, route)));
-    let routes = routes.filter(|(server_name, _)| is_server_name_of(server_name, name));
-    let routes = routes.map(|(server_name, route)| {
+    let http = section::<HttpRoutes>(config).unwrap_or_default();
+    let routes = http.section.routes.iter().enumerate();
+    let routes = routes.flat_map(|(position, route)| route.names.iter().map(move |server_name| (server_name, position, route)));
+    let routes = routes.filter(|(server_name, ..)| is_server_name_of(server_name, name));
+    let routes = routes.map(|(server_name, position, route)| {
+        let near = if http.near.contains(&position) { ", near first" } else { "" };
         let reason = || format!("clients get the status 503, because `{}` has no instance that they can use", route.service);
         let left_out = (!served.contains(route.service.as_str())).then(reason);
-        Published { left_out, ..published("http", format!("{server_name}{} to {}", route.path, route.service)) }
+        Published { left_out, ..published("http", format!("{server_name}{} to {}{near}", route.path, route.service)) }
     });
     addresses.into_iter().map(|address| published("host", address)).chain(records).chain(routes).collect()
 }

@@ -48,8 +48,9 @@ export function instanceTable(instances, by, ifEmpty) {
         cell: (one) => [badge(healthOf(one)), one.output && !one.reason?.includes(one.output) && h("p.note", {}, one.output)],
         order: (one) => rankOf(healthOf(one)),
       },
-      Address: ({ name, port, address, host_name, tags, all_tags, meta, id }) => [
+      Address: ({ name, port, address, host_name, withheld_addresses, tags, all_tags, meta, id }) => [
         h("span.mono", {}, host_name ? `${host_name}:${port}` : (address ?? `port ${port}`)),
+        withheld_addresses && h("span.note", {}, ` at ${withheld_addresses.join(", ")} in its site`),
         " ",
         chips([...(all_tags ?? tags), ...Object.entries(meta ?? {}).map(([key, value]) => `${key}=${value}`)]),
         id && id !== `${name}:${port}` && h("p.note", {}, id),

@@ -14,7 +14,8 @@ export function serviceOf(name, instances) {
   // A drain is what an operator wants, so it is not a failure.
   let state = healthy ? "healthy" : "drained";
   // An instance without an address passes its check, but clients do not get it.
-  const isImpaired = instances.some(
+  const shared = instances.filter((one) => !one.withheld_addresses);
+  const isImpaired = shared.some(
     (one) => one.reason && !one.served && !one.only_in_dns && ["passing", "unchecked"].includes(one.status),
   );
   if (failed || isImpaired) state = healthy ? "degraded" : "down";

@@ -2,11 +2,11 @@
 //! hosts publish themselves.
 //!
 //! An endpoint on `localhost` belongs to the member through which it was registered, and so does one with the address or name of a member.
-//! Any other address is a host outside the cluster. An entry that the roles do not get completely is a problem.
+//! Any other address is a host outside the cluster. A private address that is registered on a ship means a machine of that ship.
+//! An entry that the roles do not get completely is a problem.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_api::registry::TABLE;
@@ -19,7 +19,7 @@ use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
-use hivemind_sections::catalog::{RegistryHost, ServiceEntry};
+use hivemind_sections::catalog::{RegistryHost, ServiceEntry, is_site_local};
 use tokio::sync::watch;
 
 use super::instances::{EntryInstances, Target};
@@ -73,6 +73,34 @@ impl ServiceDiscovery {
     }
 }
 
+/// An address that identifies a machine. Several ships can have the same private addresses.
+#[derive(PartialEq, Eq, Hash)]
+struct ScopedAddress {
+    address: IpAddr,
+    ship: Option<String>,
+}
+
+impl ScopedAddress {
+    /// What an address means on a host.
+    fn new(address: IpAddr, host: Option<&MemberInfo>) -> Self {
+        let ship = host.filter(|host| host.is_aboard() && is_site_local(address)).and_then(MemberInfo::site);
+        ScopedAddress { address, ship: ship.map(str::to_owned) }
+    }
+
+    fn in_entry(address: IpAddr, entry: &EntryInstances, view: &View) -> Self {
+        Self::new(address, entry.origin.as_ref().and_then(|name| view.cluster_state.host_by_name(name)).map(AsRef::as_ref))
+    }
+
+    /// The id of the host outside the cluster that has this address.
+    fn outside_host(&self) -> NodeId {
+        match (self.address, &self.ship) {
+            (address, Some(ship)) => outside_id(format!("{address}@{ship}").as_bytes()),
+            (IpAddr::V4(address), None) => outside_id(&address.octets()),
+            (IpAddr::V6(address), None) => outside_id(&address.octets()),
+        }
+    }
+}
+
 /// An entry, and where its instances run now.
 struct PlacedEntry {
     entry: EntryInstances,
@@ -119,7 +147,7 @@ struct RegisteredServices {
     has_new_problems: bool,
     /// The state of the cluster for which the hosts were found. `None` before the first update.
     cluster_state: Option<ClusterState>,
-    by_address: HashMap<IpAddr, NodeId>,
+    by_address: HashMap<ScopedAddress, NodeId>,
 }
 
 impl RegisteredServices {
@@ -138,17 +166,18 @@ impl RegisteredServices {
         let absent = view.cluster_state.absent_by_id();
         if self.cluster_state.as_ref().is_none_or(|known| !known.members().ptr_eq(members) || !known.absent_by_id().ptr_eq(absent)) {
             self.cluster_state = Some(view.cluster_state.clone());
-            let addresses = |member: &Arc<MemberInfo>| member.addresses.clone().into_iter().map(|address| address.ip().to_canonical());
             // Members come last, so they win the address of a host that is down.
             let hosts = absent.values().map(|host| &host.member).chain(members.values());
-            let by_address = hosts.flat_map(|host| addresses(host).map(|address| (address, host.node)));
+            let by_address = hosts.flat_map(|host| {
+                host.addresses.iter().map(move |peer| (ScopedAddress::new(peer.ip().to_canonical(), Some(host)), host.node))
+            });
             self.by_address = by_address.collect();
             let has_moved = |placed: &PlacedEntry| !self.hosts_of(&placed.entry, view).eq(placed.hosts.iter().copied());
             let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
             moved.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
         }
         changed.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
-        affected.into_iter().filter_map(|host| Some((host, self.show(host, copy.revision())?))).collect()
+        affected.into_iter().filter_map(|host| Some((host, self.show(host, copy.revision(), view)?))).collect()
     }
 
     /// Reads an entry again. Adds its former and its current hosts to `affected`.
@@ -180,21 +209,28 @@ impl RegisteredServices {
             _ if owner.is_some_and(|owner| target.leads_to(owner)) => owner.map(|owner| owner.node),
             Target::Origin(name) | Target::Member(name) => view.cluster_state.host_by_name(name).map(|member| member.node),
             Target::HostName(name) => Some(outside_id(name.as_bytes())),
-            Target::Address(address) => Some(self.by_address.get(address).copied().unwrap_or_else(|| outside_host(*address))),
+            Target::Address(address) => {
+                let address = ScopedAddress::in_entry(*address, entry, view);
+                Some(self.by_address.get(&address).copied().unwrap_or_else(|| address.outside_host()))
+            }
         })
     }
 
     /// Returns what is registered for a host, if that has changed.
-    fn show(&mut self, host: NodeId, revision: Revision) -> Option<Option<Bytes>> {
+    fn show(&mut self, host: NodeId, revision: Revision, view: &View) -> Option<Option<Bytes>> {
         let mut keys = self.entries_of.remove(&host).unwrap_or_default();
         keys.retain(|key| self.entries.get(key).is_some_and(|placed| placed.hosts.contains(&Some(host))));
         let without_room = self.entries_without_room(host, &keys);
         let entries = keys.iter().filter(|key| without_room.binary_search(key).is_err()).filter_map(|key| self.entries.get(key));
         let (mut services, mut address) = (Vec::new(), None);
-        for (target, service) in entries.flat_map(|placed| placed.services_on(host)) {
-            services.push(service.clone());
-            if let Target::Address(ip) = target {
-                address = Some(*ip).filter(|_| host.is_outside());
+        for placed in entries {
+            for (target, service) in placed.services_on(host) {
+                services.push(service.clone());
+                if let Target::Address(ip) = target
+                    && host.is_outside()
+                {
+                    address = Some(ScopedAddress::in_entry(*ip, &placed.entry, view));
+                }
             }
         }
         self.has_new_problems |= self.without_room.remove(&host).unwrap_or_default() != without_room;
@@ -208,7 +244,9 @@ impl RegisteredServices {
             return None;
         }
         self.shown.insert(host, services.clone());
-        Some(Some(RegistryHost::new(address, revision.0, services).encode().into()))
+        let mut registered = RegistryHost::new(address.as_ref().map(|scoped| scoped.address), revision.0, services);
+        registered.ship = address.and_then(|scoped| scoped.ship);
+        Some(Some(registered.encode().into()))
     }
 
     /// The sorted entries that exceed the limit of a host. Older ones have priority, so that a new one does not displace them.
@@ -239,14 +277,6 @@ impl RegisteredServices {
     }
 }
 
-/// The id of a host outside the cluster.
-fn outside_host(address: IpAddr) -> NodeId {
-    match address {
-        IpAddr::V4(address) => outside_id(&address.octets()),
-        IpAddr::V6(address) => outside_id(&address.octets()),
-    }
-}
-
 fn outside_id(address: &[u8]) -> NodeId {
     let digest = keys::hash(&[address]);
     NodeId::outside(digest.0.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
@@ -254,6 +284,8 @@ fn outside_id(address: &[u8]) -> NodeId {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
     use hivemind_core::wire::event::{Event, LeaveReason};

@@ -58,6 +58,8 @@ pub(super) struct EntryInstances {
     /// Whether it is intended that something is left out.
     pub(super) ignores_problems: bool,
     pub(super) is_bound: bool,
+    /// The member on whose machine it was registered.
+    pub(super) origin: Option<NodeName>,
     pub(super) owner: Option<EphemeralOwner>,
 }
 
@@ -74,6 +76,7 @@ impl EntryInstances {
         };
         let (member, endpoints) = (entry.member(), entry.endpoints());
         found.ignores_problems = entry.ignores_dns_problems();
+        found.origin.clone_from(&member);
         found.is_bound = entry.is_bound();
         found.owner = EphemeralOwner::of(&entry);
         if endpoints.is_empty() {

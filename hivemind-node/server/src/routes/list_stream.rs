@@ -48,7 +48,7 @@ where
     }
     let resumed_from = resumed_from(request, query)?;
     let handle = request.app.handle.clone();
-    let catalog = request.app.catalog.clone();
+    let catalog = request.shared_catalog();
     let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, catalog, kind, resumed_from)))?;
     Ok(response::with_view_headers(&request.app, &view, response))
 }

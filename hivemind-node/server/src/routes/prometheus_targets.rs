@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, ListedInstance, MemberState, PrometheusTargets};
+use hivemind_sections::catalog::Viewpoint;
 
 use super::lists::has_all_configs;
 use crate::api_error::ApiError;
@@ -95,7 +96,9 @@ async fn member_targets(request: &RequestContext, query: &MemberTargetsQuery) ->
                 ),
                 ("__meta_hivemind_state", state_name(state(&view, member.node))),
             ];
-            let address = std::net::SocketAddr::new(member.addresses.first()?.ip(), port);
+            let placement = Viewpoint::from(&*view).placement_of(member);
+            let peer = member.addresses.iter().find(|peer| !placement.withholds(peer.ip()))?;
+            let address = std::net::SocketAddr::new(peer.ip(), port);
             Some((member.name.to_string(), PrometheusTargets::new(address.to_string(), labels)))
         })
         .collect();

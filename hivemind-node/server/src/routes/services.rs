@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::response::Response;
 use hivemind_api::model::{FormerHost, ListedInstance, ServicePage};
 use hivemind_core::ids::NodeName;
-use hivemind_services::catalog::Catalog;
+use hivemind_services::catalog::{Catalog, can_route};
 
 use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, has_all_configs, page_of};
@@ -32,7 +32,7 @@ route_query! {
 
 async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let mut kind = ItemKind { name: "service", items: |catalog| &catalog.listed, is_complete: has_all_configs };
+    let mut kind = ItemKind { name: "service", items: |catalog| &catalog.listed, is_complete: can_route };
     if query.down {
         kind.items = |catalog| &catalog.with_down;
     }

@@ -195,8 +195,9 @@ fn members(html: &mut String, view: &View) -> fmt::Result {
 
 fn services(html: &mut String, app: &AppState) -> fmt::Result {
     html.push_str("<h2>Services</h2>\n<table>\n<tr><th>Name<th>Host<th>State<th>Port<th>Tags<th>Addresses</tr>\n");
-    let services = app.catalog.current().map(|catalog| catalog.instances).unwrap_or_default();
-    for service in services.iter().take(MAX_ROWS).map(|(_, service)| &service.instance) {
+    let services = app.catalog.current().map(|catalog| catalog.listed).unwrap_or_default();
+    for listed in services.values().take(MAX_ROWS) {
+        let service = &listed.detail.instance;
         let (class, state) = match service.status {
             ServiceStatus::Unknown => state(service.state),
             ServiceStatus::Passing => ("good", "passing"),
@@ -210,7 +211,7 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
             ServiceStatus::Failing | ServiceStatus::Unknown if service.served => "; still used, because no instance is healthy".to_owned(),
             _ => String::new(),
         };
-        let addresses: Vec<String> = service.addresses.iter().map(ToString::to_string).collect();
+        let addresses: Vec<String> = service.addresses.iter().chain(&listed.withheld_addresses).map(ToString::to_string).collect();
         writeln!(
             html,
             "<tr><td>{}<td>{}<td class=\"{class}\">{state}{detail}<td>{}<td>{}<td>{}</tr>",

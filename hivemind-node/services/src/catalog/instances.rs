@@ -9,7 +9,7 @@ use hivemind_api::model::{
 };
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
-use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, Registration};
+use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent};
 use hivemind_sections::{Health, HealthStatus};
 
 use super::members::state;
@@ -23,14 +23,16 @@ pub(super) struct Candidate {
     pub(super) listed: ListedInstance,
 }
 
-pub(super) fn of_host(view: &View, node: NodeId) -> Vec<Candidate> {
-    let Some(host) = CatalogHost::of(view, node) else { return Vec::new() };
+pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId) -> Vec<Candidate> {
+    let view = viewpoint.view();
+    let Some(host) = CatalogHost::seen_from(viewpoint, node) else { return Vec::new() };
     host.instances().map(|instance| candidate(view, node, &host, instance)).collect()
 }
 
 /// The last instances of a host by their keys, if it is down.
-pub(super) fn of_down_host(view: &View, node: NodeId) -> Vec<(String, Arc<ListedInstance>)> {
-    let Some(host) = CatalogHost::last_known(view, node) else { return Vec::new() };
+pub(super) fn of_down_host(viewpoint: Viewpoint<'_>, node: NodeId) -> Vec<(String, Arc<ListedInstance>)> {
+    let view = viewpoint.view();
+    let Some(host) = CatalogHost::last_seen_from(viewpoint, node) else { return Vec::new() };
     let convert = |instance| {
         let Candidate { key, mut listed, .. } = candidate(view, node, &host, instance);
         listed.down_since_ms = view.cluster_state.absent_by_id().get(&node).map(|absent| absent.since.0);
@@ -44,7 +46,8 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
     let entry = found.entry;
     // Without an address, clients cannot reach it.
     let readiness = found.readiness.filter(|_| !found.addresses.is_empty() || found.host_name.is_some());
-    let (status, output) = status(view, node, &found, readiness);
+    let is_down = readiness == Some(Readiness::Down) || host.placement.is_out_of_reach || is_absent(view, node);
+    let (status, output) = status(view, node, &found, is_down);
     let instance = ServiceInstance {
         name: entry.label(),
         host: host.shown_name(),
@@ -70,6 +73,9 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
     let mut listed = ListedInstance::from(InstanceDetail { instance, reason: None, identity: Some(identity) });
     listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());
     listed.host_name = found.host_name.map(str::to_owned);
+    listed.site.clone_from(&host.placement.site);
+    listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);
+    listed.withheld_addresses = found.withheld_addresses;
     Candidate { key, readiness, listed }
 }
 
@@ -83,7 +89,7 @@ fn report_json(health: &Health) -> ReportBody {
 }
 
 /// The status, and why it is drained or what the health check has found.
-fn status(view: &View, node: NodeId, instance: &CatalogInstance<'_>, readiness: Option<Readiness>) -> (ServiceStatus, String) {
+fn status(view: &View, node: NodeId, instance: &CatalogInstance<'_>, is_down: bool) -> (ServiceStatus, String) {
     if let Some(host) = view.cluster_state.host(node).filter(|host| host.is_drained) {
         return (ServiceStatus::Maintenance, host.drain_reason.as_ref().map(ToString::to_string).unwrap_or_default());
     }
@@ -91,7 +97,7 @@ fn status(view: &View, node: NodeId, instance: &CatalogInstance<'_>, readiness: 
         return (ServiceStatus::Draining, hivemind_sections::limits::short_line(reason));
     }
     let status = match instance.health.as_ref().map(|health| health.status) {
-        _ if readiness == Some(Readiness::Down) || view.cluster_state.absent_by_id().contains_key(&node) => ServiceStatus::Unknown,
+        _ if is_down => ServiceStatus::Unknown,
         None => ServiceStatus::Unchecked,
         Some(HealthStatus::Passing) => ServiceStatus::Passing,
         Some(HealthStatus::Warning) => ServiceStatus::Warning,

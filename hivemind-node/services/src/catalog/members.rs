@@ -5,6 +5,7 @@ use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_sections::catalog::is_absent;
 
 /// Converts a voting status to the type of the API.
 pub fn voting_status(status: VotingStatus) -> model::VotingStatus {
@@ -17,11 +18,11 @@ pub fn voting_status(status: VotingStatus) -> model::VotingStatus {
 
 /// The state of a member in this view.
 pub fn state(view: &View, node: NodeId) -> MemberState {
-    if view.cluster_state.is_awaited(node) || view.cluster_state.absent_by_id().contains_key(&node) {
+    if view.cluster_state.is_awaited(node) || is_absent(view, node) {
         MemberState::Unreachable
     } else if view.cluster_state.restarting_until(node).is_some() {
         MemberState::Restarting
-    } else if !view.is_reachable(node) || view.cluster_state.has_failed(node) {
+    } else if !view.is_reachable(node) || view.has_failed(node) {
         MemberState::Unreachable
     } else if view.condition.stale && node != view.node {
         MemberState::Unknown

@@ -8,15 +8,16 @@ mod instances;
 mod members;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use hivemind_api::model::{InstanceDetail, ListedInstance, Located, Member};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
+use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::catalog::{CatalogHost, Readiness};
-use imbl::OrdMap;
+use hivemind_sections::catalog::{CatalogHost, Readiness, Viewpoint};
 use imbl::ordmap::DiffItem;
+use imbl::{OrdMap, OrdSet};
 
 pub use self::health::{ServiceHealth, service_health};
 pub use self::members::{located_member, member_json, state, voting_status};
@@ -38,19 +39,62 @@ pub struct Catalog {
     pub instances: OrdMap<String, Arc<InstanceDetail>>,
     /// The readiness of each instance, and whether it has an IP address, by the same key.
     readiness: OrdMap<String, (Option<Readiness>, bool)>,
+    clients: Clients,
+    /// The sites that have had instances.
+    sites: OrdSet<Option<String>>,
 }
+
+/// Where the clients of a catalog are.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Clients {
+    /// In the site of this node.
+    Here,
+    /// In the site of a member that passes their requests on.
+    In(Option<SiteName>),
+}
+
+impl Clients {
+    fn site<'a>(&'a self, view: &'a View) -> Option<&'a str> {
+        match self {
+            Clients::Here => view.site(),
+            Clients::In(site) => site.as_ref().map(SiteName::as_str),
+        }
+    }
+
+    fn viewpoint<'a>(&'a self, view: &'a View) -> Viewpoint<'a> {
+        Viewpoint::new(view, self.site(view))
+    }
+}
+
+type Latest = Mutex<Option<Catalog>>;
 
 /// The catalog of a node. It is built when the first reader needs it. Clones are the same.
 #[derive(Clone, Debug)]
 pub struct SharedCatalog {
     node: NodeHandle,
-    latest: Arc<Mutex<Option<Catalog>>>,
+    latest: Arc<Latest>,
+    clients: Clients,
+    /// The catalogs for other sites, while they have readers.
+    others: Arc<Mutex<BTreeMap<Clients, Weak<Latest>>>>,
 }
 
 impl SharedCatalog {
     /// A catalog that follows the views of this node.
     pub fn new(node: NodeHandle) -> Self {
-        SharedCatalog { node, latest: Arc::default() }
+        SharedCatalog { node, latest: Arc::default(), clients: Clients::Here, others: Arc::default() }
+    }
+
+    /// The catalog for clients in a site. It starts as a copy of this one, and shares most of its memory.
+    #[must_use]
+    pub fn for_site(&self, site: Option<SiteName>) -> Self {
+        let clients = Clients::In(site);
+        let Some(own) = self.current().filter(|own| own.clients.site(&own.view) != clients.site(&own.view)) else { return self.clone() };
+        let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+        others.retain(|_, latest| latest.strong_count() > 0);
+        let known = others.get(&clients).and_then(Weak::upgrade);
+        let latest = known.unwrap_or_else(|| Arc::new(Mutex::new(Some(own.for_clients(clients.clone())))));
+        others.insert(clients.clone(), Arc::downgrade(&latest));
+        SharedCatalog { latest, clients, ..self.clone() }
     }
 
     /// The lists of the latest view. `None` until the node has one.
@@ -60,7 +104,7 @@ impl SharedCatalog {
         let catalog = match latest.take() {
             Some(catalog) if Arc::ptr_eq(&catalog.view, &view) => catalog,
             Some(catalog) => catalog.update(view),
-            None => Catalog::new(view),
+            None => Catalog::new(view, self.clients.clone()),
         };
         Some(latest.insert(catalog).clone())
     }
@@ -72,8 +116,8 @@ impl Catalog {
         service_health(self.with_down.values().map(Arc::as_ref))
     }
 
-    fn new(view: Arc<View>) -> Self {
-        let nodes = view.cluster_state.hosts().map(|member| member.node).chain(CatalogHost::ids(&view)).collect();
+    fn new(view: Arc<View>, clients: Clients) -> Self {
+        let nodes = all_nodes(&view).collect();
         let catalog = Catalog {
             view,
             members: OrdMap::new(),
@@ -82,21 +126,44 @@ impl Catalog {
             with_down: OrdMap::new(),
             instances: OrdMap::new(),
             readiness: OrdMap::new(),
+            clients,
+            sites: OrdSet::new(),
         };
         catalog.with_hosts(&nodes, BTreeSet::new())
     }
 
     fn update(mut self, view: Arc<View>) -> Self {
-        let (nodes, mut services) = (changed_nodes(&self.view, &view), BTreeSet::new());
-        for &node in &nodes {
+        let has_moved = |site: &Option<String>| self.view.site_rank(site.as_deref()) != view.site_rank(site.as_deref());
+        if self.view.site() != view.site() || self.sites.iter().any(has_moved) {
+            return Catalog::new(view, self.clients);
+        }
+        let nodes = changed_nodes(&self.view, &view);
+        let services = self.remove_hosts(&nodes);
+        Catalog { view, ..self }.with_hosts(&nodes, services)
+    }
+
+    /// Only the hosts in the sites of the former and the new clients look different to them.
+    fn for_clients(mut self, clients: Clients) -> Self {
+        let sites = [self.clients.site(&self.view), clients.site(&self.view)];
+        let differs = |node: &NodeId| node.is_outside() || sites.contains(&self.view.cluster_state.site_of(*node));
+        let nodes = all_nodes(&self.view).filter(differs).collect();
+        let services = self.remove_hosts(&nodes);
+        Catalog { clients, ..self }.with_hosts(&nodes, services)
+    }
+
+    /// Removes hosts, and returns the names of their services.
+    fn remove_hosts(&mut self, nodes: &BTreeSet<NodeId>) -> BTreeSet<String> {
+        let viewpoint = self.clients.viewpoint(&self.view);
+        let mut services = BTreeSet::new();
+        for &node in nodes {
             if let Some(member) = self.view.member(node) {
                 self.members.remove(member.name.as_str());
                 self.located.remove(member.name.as_str());
             }
-            for (key, _) in instances::of_down_host(&self.view, node) {
+            for (key, _) in instances::of_down_host(viewpoint, node) {
                 self.with_down.remove(&key);
             }
-            for former in instances::of_host(&self.view, node) {
+            for former in instances::of_host(viewpoint, node) {
                 self.listed.remove(&former.key);
                 self.with_down.remove(&former.key);
                 self.instances.remove(&former.key);
@@ -104,11 +171,12 @@ impl Catalog {
                 services.insert(former.listed.detail.instance.name.clone());
             }
         }
-        Catalog { view, ..self }.with_hosts(&nodes, services)
+        services
     }
 
     /// Adds hosts. Decides again which instances clients get, for their services and for `services`.
     fn with_hosts(mut self, nodes: &BTreeSet<NodeId>, mut services: BTreeSet<String>) -> Self {
+        let viewpoint = self.clients.viewpoint(&self.view);
         let mut added = BTreeMap::new();
         for &node in nodes {
             if let Some(member) = self.view.member(node) {
@@ -117,10 +185,11 @@ impl Catalog {
                 self.members.insert(member.name.to_string(), Arc::clone(&item));
                 self.located.insert(member.name.to_string(), Arc::new(Located::new(item, member.site(), cut_off)));
             }
-            self.with_down.extend(instances::of_down_host(&self.view, node));
-            for candidate in instances::of_host(&self.view, node) {
+            self.with_down.extend(instances::of_down_host(viewpoint, node));
+            for candidate in instances::of_host(viewpoint, node) {
                 services.insert(candidate.listed.detail.instance.name.clone());
                 self.readiness.insert(candidate.key.clone(), (candidate.readiness, candidate.listed.host_name.is_none()));
+                self.sites.insert(candidate.listed.site.clone());
                 added.insert(candidate.key, candidate.listed);
             }
         }
@@ -155,6 +224,11 @@ impl Catalog {
     }
 }
 
+/// The members, the hosts that are down, and those outside the cluster. A host can occur twice.
+fn all_nodes(view: &View) -> impl Iterator<Item = NodeId> {
+    view.cluster_state.hosts().map(|member| member.node).chain(CatalogHost::ids(view))
+}
+
 /// The keys of all instances of a service. The zero follows the slash.
 fn keys_of(service: &str) -> std::ops::Range<String> {
     format!("{service}/")..format!("{service}0")
@@ -163,6 +237,12 @@ fn keys_of(service: &str) -> std::ops::Range<String> {
 /// Whether the node of this view has the configs of all hosts.
 pub fn has_all_configs(view: &View) -> bool {
     view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber()) && !view.condition.incomplete && !view.condition.stale
+}
+
+/// Whether clients can route by the services of this view. A node with a site follows that site even if it has started without the voters.
+pub fn can_route(view: &View) -> bool {
+    let is_subscriber = view.member(view.node).is_some_and(|own| own.is_subscriber());
+    is_subscriber && !view.condition.incomplete && (!view.condition.stale || view.site().is_some())
 }
 
 /// What differs between two versions of a map: each key with its old and its new value.
@@ -190,7 +270,7 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
     }
     if (old.node, before.position(), old.condition) != (new.node, after.position(), new.condition) || old.unreachable != new.unreachable {
         let look = |view: &View, node| {
-            (state(view, node), view.availability(node), view.cluster_state.restarting_until(node), view.cluster_state.has_failed(node))
+            (state(view, node), view.availability(node), view.cluster_state.restarting_until(node), view.has_failed(node))
         };
         nodes.extend(after.members().keys().chain(new.registered.keys()).filter(|node| look(old, **node) != look(new, **node)));
     }

@@ -76,7 +76,10 @@ async fn follow_instances(mut node: NodeHandle, catalog: &SharedCatalog, history
         for (_, old, new) in differences(&known.with_down, &current.with_down) {
             let old = old.map(|listed| listed.detail.clone());
             let new = new.map(|listed| listed.detail.clone());
-            history.add(now, Fact::InstanceChanged { old, new });
+            // A new order of the sites changes no instance.
+            if old != new {
+                history.add(now, Fact::InstanceChanged { old, new });
+            }
         }
         known = current;
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_sections::Readiness;
+use hivemind_sections::catalog::{Distance, Readiness};
 use hivemind_types::ids::NodeId;
 use imbl::OrdMap;
 
@@ -67,6 +67,7 @@ impl TypeSet {
 pub(crate) struct Contribution {
     pub(crate) contributor: Contributor,
     pub(crate) readiness: Readiness,
+    pub(crate) distance: Distance,
     pub(crate) types: TypeSet,
     pub(crate) records: Arc<[Record]>,
 }
@@ -74,7 +75,7 @@ pub(crate) struct Contribution {
 impl Contribution {
     pub(crate) fn new(contributor: Contributor, readiness: Readiness, records: Arc<[Record]>) -> Self {
         let types = records.iter().fold(TypeSet::default(), |types, record| types.union(TypeSet::of_type(record.rtype)));
-        Contribution { contributor, readiness, types, records }
+        Contribution { contributor, readiness, distance: Distance::default(), types, records }
     }
 
     /// The target of the CNAME, if there is one.
@@ -99,6 +100,8 @@ pub(crate) struct Contributions {
     count_by_type: [u32; TypeSet::BITS],
     /// The number of service instances with each [`Readiness`].
     instances: [u32; 3],
+    /// The number of contributions from other sites.
+    distant: u32,
 }
 
 /// The variant depends only on the number of contributions, so that equal contributions compare as equal.
@@ -122,6 +125,7 @@ impl Contributions {
         self.remove(contribution.contributor);
         contribution.types.bits().for_each(|bit| self.count_by_type[bit] += 1);
         self.instances[contribution.readiness as usize] += u32::from(contribution.is_instance());
+        self.distant += u32::from(contribution.distance.rank() > 0);
         match &mut self.storage {
             Storage::Sorted(sorted) => {
                 let at = sorted.partition_point(|other| other.contributor < contribution.contributor);
@@ -146,6 +150,7 @@ impl Contributions {
         if let Some(contribution) = removed {
             contribution.types.bits().for_each(|bit| self.count_by_type[bit] -= 1);
             self.instances[contribution.readiness as usize] -= u32::from(contribution.is_instance());
+            self.distant -= u32::from(contribution.distance.rank() > 0);
         }
         if let Storage::Map(map) = &self.storage
             && map.len() <= MAX_SORTED
@@ -165,6 +170,11 @@ impl Contributions {
     /// Whether any contribution has a CNAME.
     pub(crate) fn has_cname(&self) -> bool {
         self.count_by_type[0] > 0
+    }
+
+    /// Whether any contribution comes from another site.
+    pub(crate) fn has_distant(&self) -> bool {
+        self.distant > 0
     }
 
     /// The best readiness of a service instance. Others are omitted from answers.

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hivemind_sections::catalog::{Readiness, ServiceEntry};
+use hivemind_sections::catalog::{Distance, Readiness};
 use hivemind_types::ids::NodeId;
 
-use super::contributions::Contributor;
+use super::contributions::{Contribution, Contributor};
 use super::host_entry::HostEntry;
 use super::member_records::{self, NameRecords, RecordSource};
-use super::{NameServer, PublishedHost, Zone, primary_of};
+use super::{HostContext, NameServer, PublishedHost, Zone, primary_of};
 use crate::dns_name::NameKey;
 
 /// A change of a [`Zone`] that can include any number of members. [`finish`](Self::finish) computes each affected name once.
@@ -25,17 +25,17 @@ impl ZoneEdit {
 
     /// Sets what a host publishes. `None` removes the host.
     pub fn set_host(&mut self, node: NodeId, published: Option<PublishedHost>) {
-        self.set_host_with(node, published, Vec::new());
+        self.set_host_with(node, published, HostContext::default());
     }
 
-    /// Like [`set_host`](Self::set_host), with the services that programs have registered for the host.
-    pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, registered: Vec<ServiceEntry>) {
+    /// Like [`set_host`](Self::set_host), with the site and the registered services of the host.
+    pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, context: HostContext) {
         let old = self.zone.hosts.get(&node).cloned();
         let (new, rejected) = match published {
             Some(published) => {
                 let restored = self.zone.restored_hosts.remove(&published.name);
                 let last = old.as_deref().or_else(|| self.zone.host_named(&published.name)).or(restored.as_deref());
-                let (host, rejected) = HostEntry::new(&self.zone.settings, node, published, registered, last);
+                let (host, rejected) = HostEntry::new(&self.zone.settings, node, published, context, last);
                 (Some(Arc::new(host)), rejected)
             }
             None => (None, Vec::new()),
@@ -53,8 +53,8 @@ impl ZoneEdit {
         };
         self.zone.seqs = self.zone.seqs.wrapping_sub(old.as_ref().map_or(0, |host| host.seq.0));
         self.zone.seqs = self.zone.seqs.wrapping_add(new.as_ref().map_or(0, |host| host.seq.0));
-        let before = old.as_ref().map(|host| MemberRecords { joined: host.joined, readiness: host.readiness, names: &host.name_records });
-        let after = new.as_ref().map(|host| MemberRecords { joined: host.joined, readiness: host.readiness, names: &host.name_records });
+        let before = old.as_deref().map(MemberRecords::of_host);
+        let after = new.as_deref().map(MemberRecords::of_host);
         self.replace_records(node, before, after);
         if let Some(old) = old.filter(|old| self.zone.node_by_name.get(&old.name) == Some(&node)) {
             self.zone.node_by_name.remove(&old.name);
@@ -76,10 +76,11 @@ impl ZoneEdit {
         }
         let before = old.as_ref().map(|old| (old.joined, member_records::name_server_records(&self.zone.settings, old)));
         let after = server.as_ref().map(|new| (new.joined, member_records::name_server_records(&self.zone.settings, new)));
+        let distance = &Distance::default();
         self.replace_records(
             node,
-            before.as_ref().map(|(joined, names)| MemberRecords { joined: *joined, readiness: Readiness::Ready, names }),
-            after.as_ref().map(|(joined, names)| MemberRecords { joined: *joined, readiness: Readiness::Ready, names }),
+            before.as_ref().map(|(joined, names)| MemberRecords { joined: *joined, readiness: Readiness::Ready, distance, names }),
+            after.as_ref().map(|(joined, names)| MemberRecords { joined: *joined, readiness: Readiness::Ready, distance, names }),
         );
         match server {
             Some(server) => self.zone.servers.insert(node, Arc::new(server)),
@@ -135,7 +136,8 @@ impl ZoneEdit {
         if let Some(after) = after {
             for new in after.names.iter().filter(|new| !before.is_some_and(|before| before.contains(&after, new))) {
                 let entry = self.zone.names.entry(new.key.clone()).or_default();
-                Arc::make_mut(entry).put(after.contributor(node, new.source), after.readiness(new.source), new.records.clone());
+                let contribution = Contribution::new(after.contributor(node, new.source), after.readiness(new.source), new.records.clone());
+                Arc::make_mut(entry).put(Contribution { distance: after.distance.clone(), ..contribution });
                 self.changed_names.insert(new.key.clone());
             }
         }
@@ -147,11 +149,16 @@ impl ZoneEdit {
 struct MemberRecords<'a> {
     joined: u64,
     readiness: Readiness,
+    distance: &'a Distance,
     /// Sorted by name and source.
     names: &'a [NameRecords],
 }
 
-impl MemberRecords<'_> {
+impl<'a> MemberRecords<'a> {
+    fn of_host(host: &'a HostEntry) -> Self {
+        MemberRecords { joined: host.joined, readiness: host.readiness, distance: &host.distance, names: &host.name_records }
+    }
+
     fn contributor(&self, node: NodeId, source: RecordSource) -> Contributor {
         Contributor { source, joined: self.joined, node }
     }
@@ -165,10 +172,10 @@ impl MemberRecords<'_> {
         }
     }
 
-    /// Whether these records include the `records` of `other`, with the same priority and readiness.
+    /// Whether these records include the `records` of `other`, with the same priority, readiness and distance.
     fn contains(&self, other: &MemberRecords<'_>, records: &NameRecords) -> bool {
         let same_rank = self.joined == other.joined && self.readiness(records.source) == other.readiness(records.source);
         let index = self.names.binary_search_by(|own| (&own.key, own.source).cmp(&(&records.key, records.source)));
-        same_rank && index.is_ok_and(|index| self.names[index].records == records.records)
+        same_rank && self.distance == other.distance && index.is_ok_and(|index| self.names[index].records == records.records)
     }
 }

@@ -1,11 +1,11 @@
 //! The state of one host in the zone: its active sections and the DNS records that result from them.
 
 use bytes::Bytes;
-use hivemind_sections::catalog::{CatalogHost, HostServices, ServiceEntry};
+use hivemind_sections::catalog::{CatalogHost, Distance, HostServices};
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
-use super::input::PublishedHost;
+use super::input::{HostContext, PublishedHost};
 use super::member_records::{self, NameRecords};
 use super::rejected_data::{RejectReason, RejectedData};
 use super::service_records::service_records;
@@ -18,6 +18,9 @@ pub(crate) struct HostEntry {
     pub(crate) joined: u64,
     pub(crate) seq: Seq,
     pub(crate) readiness: Readiness,
+    pub(crate) distance: Distance,
+    /// Whether it has addresses, but the clients of this server get none of them.
+    pub(super) is_left_out: bool,
     /// Whether an instance that clients should get needs the addresses of the host, which has none.
     needs_address: bool,
     /// The sections share their bytes with the config.
@@ -30,12 +33,12 @@ pub(crate) struct HostEntry {
 
 impl HostEntry {
     /// Creates the entry from what the host published. If a section is invalid, it is rejected and the section in `last` stays active.
-    /// The `registered` services do not depend on that.
+    /// The registered services do not depend on that.
     pub(crate) fn new(
         settings: &ZoneSettings,
         node: NodeId,
         published: PublishedHost,
-        registered: Vec<ServiceEntry>,
+        context: HostContext,
         last: Option<&HostEntry>,
     ) -> (Self, Vec<RejectedData>) {
         let mut rejected = Vec::new();
@@ -50,8 +53,10 @@ impl HostEntry {
         let addresses = host.as_ref().and_then(|body| HostSection::decode(body).ok()).unwrap_or_default().addresses;
         let (service, services) = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, Ok).unzip();
         let mut services: HostServices = services.unwrap_or_default();
-        services.add_from_registry(registered);
-        let catalog = CatalogHost::new(published.name.clone(), addresses, services);
+        services.add_from_registry(context.registered);
+        let is_left_out = !addresses.is_empty() && !addresses.iter().any(|address| context.placement.serves(*address));
+        let mut catalog = CatalogHost::new(published.name.clone(), addresses, services);
+        catalog.placement = context.placement;
         let needs_address = catalog.lacks_address();
         let dns = active_section(&published, last.and_then(|last| last.dns.clone()), &mut reject, |section| {
             member_records::dns_section_records(settings, &published.name, &section)
@@ -62,6 +67,7 @@ impl HostEntry {
         all.extend(host_records.into_iter().flatten());
         member_records::add_mirrors(settings, &mut all);
         all.extend(dns_records.into_iter().flatten());
+        member_records::remove_unserved(&catalog.placement, &mut all);
         let PublishedHost { name, joined, seq, readiness, sections: _ } = published;
         (
             HostEntry {
@@ -69,6 +75,8 @@ impl HostEntry {
                 joined,
                 seq,
                 readiness,
+                distance: catalog.placement.distance,
+                is_left_out,
                 needs_address,
                 host,
                 service,

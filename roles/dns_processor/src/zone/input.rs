@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use hivemind_sections::Readiness;
+use hivemind_sections::catalog::{Placement, Readiness, ServiceEntry};
 use hivemind_types::ids::{NodeName, SectionKind, Seq};
 
 /// A member that publishes a config.
@@ -20,6 +20,14 @@ pub struct PublishedHost {
     pub sections: BTreeMap<SectionKind, Bytes>,
     /// How suitable its services are for clients, apart from their health checks.
     pub readiness: Readiness,
+}
+
+/// What the view says about a host, besides what it publishes.
+#[derive(Debug, Default)]
+pub(crate) struct HostContext {
+    pub(crate) placement: Placement,
+    /// The services that programs have registered for it.
+    pub(crate) registered: Vec<ServiceEntry>,
 }
 
 /// A member that is a DNS server. It gets the name `<name>.ns.<cluster zone>` and an NS record in every zone.

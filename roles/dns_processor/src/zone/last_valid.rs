@@ -6,7 +6,7 @@ use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 use hivemind_types::wire::host_config;
 
 use super::host_entry::HostEntry;
-use super::input::PublishedHost;
+use super::input::{HostContext, PublishedHost};
 use super::settings::ZoneSettings;
 
 /// Sections of a host that stay active because the ones that it published later are invalid.
@@ -23,7 +23,7 @@ impl LastValidSections {
     pub(super) fn to_host_entry(&self, settings: &ZoneSettings) -> HostEntry {
         let sections = self.sections.iter().map(|section| (section.kind.clone(), section.body.clone())).collect();
         let host = PublishedHost { name: self.name.clone(), joined: 0, seq: Seq(0), sections, readiness: Readiness::Down };
-        HostEntry::new(settings, NodeId::NONE, host, Vec::new(), None).0
+        HostEntry::new(settings, NodeId::NONE, host, HostContext::default(), None).0
     }
 }
 

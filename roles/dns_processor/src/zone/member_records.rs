@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
+use hivemind_sections::catalog::Placement;
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, dns_names};
 use hivemind_types::ids::{NodeId, NodeName};
 
@@ -101,6 +102,26 @@ pub(crate) fn host_records(settings: &ZoneSettings, name: &DnsName, section: &Ho
         }
     }
     records
+}
+
+/// Removes the addresses of a host that the clients of this server must not get, and their reverse names.
+pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName) {
+    if !placement.is_on_other_ship && !placement.is_out_of_reach {
+        return;
+    }
+    let is_served = |address: Option<IpAddr>| address.is_none_or(|address| placement.serves(address));
+    records.retain(|(key, _), at_name| {
+        at_name.retain(|record| is_served(address_in(record)));
+        !at_name.is_empty() && is_served(dns_names::reversed_address(&key.name().to_string()))
+    });
+}
+
+fn address_in(record: &Record) -> Option<IpAddr> {
+    match record.rtype {
+        Rtype::A => <[u8; 4]>::try_from(&record.data[..]).ok().map(IpAddr::from),
+        Rtype::AAAA => <[u8; 16]>::try_from(&record.data[..]).ok().map(IpAddr::from),
+        _ => None,
+    }
 }
 
 /// Copies the names of the cluster's zone to its [mirrors](ZoneSettings::mirrors). The targets of SRV records are in the mirror too.

@@ -27,6 +27,7 @@ use crate::dns_name::{DnsName, NameKey};
 use host_entry::HostEntry;
 
 pub use edit::ZoneEdit;
+pub(crate) use input::HostContext;
 pub use input::{NameServer, PublishedHost};
 pub use last_valid::LastValidSections;
 pub(crate) use name_entry::NameEntry;
@@ -165,6 +166,11 @@ impl Zone {
         self.without_address.values()
     }
 
+    /// Whether a host has addresses, but clients get none: they are private ones of another ship, or this site cannot reach it.
+    pub fn leaves_out(&self, host: &NodeName) -> bool {
+        self.host_named(host).is_some_and(|host| host.is_left_out)
+    }
+
     /// The ids of all hosts and name servers in the zone.
     pub(crate) fn members(&self) -> impl Iterator<Item = NodeId> {
         self.hosts.keys().chain(self.servers.keys()).copied()
@@ -189,13 +195,19 @@ impl Zone {
         &self.primary
     }
 
+    /// The records at a name. Hosts can publish names below `near` too, and these have priority.
     pub(crate) fn lookup(&self, key: &[u8]) -> Option<&NameEntry> {
-        self.names.get(key).map(|entry| &**entry)
+        if let Some(entry) = self.names.get(key) {
+            return Some(entry);
+        }
+        let service = self.settings.service_key_of_near(key)?;
+        self.names.get(service.as_slice()).map(|entry| entry.near())
     }
 
     /// Whether there are names below this one. Then the name exists, even without records (RFC 8020).
     pub(crate) fn has_below(&self, key: &[u8]) -> bool {
-        self.names.get_next(key).is_some_and(|(next, _)| next.as_slice().starts_with(key))
+        let has_below = |key: &[u8]| self.names.get_next(key).is_some_and(|(next, _)| next.as_slice().starts_with(key));
+        has_below(key) || self.settings.service_key_of_near(key).is_some_and(|service| has_below(&service))
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_sections::Readiness;
+use hivemind_sections::catalog::nearest;
 use hivemind_types::ids::NodeId;
 
 use super::contributions::{Contribution, Contributions, Contributor, TypeSet};
@@ -20,12 +20,15 @@ pub(crate) struct NameEntry {
     /// Members whose records are not active because they conflict with others, each with the member whose records are.
     conflicts: Box<[(NodeId, NodeId)]>,
     oversized: bool,
+    is_service: bool,
+    /// The record sets of the instances in the nearest site. `None` if all answered instances are in one site.
+    near: Option<Arc<NameEntry>>,
 }
 
 impl NameEntry {
     /// Adds or replaces a contribution. Call [`update_sets`](Self::update_sets) afterwards.
-    pub(crate) fn put(&mut self, contributor: Contributor, readiness: Readiness, records: Arc<[Record]>) {
-        self.contributions.put(Contribution::new(contributor, readiness, records));
+    pub(crate) fn put(&mut self, contribution: Contribution) {
+        self.contributions.put(contribution);
     }
 
     /// Removes a contribution. Call [`update_sets`](Self::update_sets) afterwards.
@@ -77,6 +80,26 @@ impl NameEntry {
         self.oversized = builders.iter().any(RrSetBuilder::is_full);
         self.record_sets = builders.into_iter().map(RrSetBuilder::finish).collect();
         self.conflicts = conflicts;
+        self.is_service = first.is_instance();
+        self.near = if self.is_service && self.contributions.has_distant() { self.nearest_of(active().collect()) } else { None };
+    }
+
+    fn nearest_of(&self, active: Vec<&Contribution>) -> Option<Arc<NameEntry>> {
+        let count = active.len();
+        let near = nearest(active, |instance| instance.distance.clone());
+        if near.len() == count {
+            return None;
+        }
+        let alias = alias_of_service(near.iter().copied());
+        let is_used = |_: &Contribution, record: &Record| record.rtype != Rtype::CNAME || alias == Some(&record.data[..]);
+        let builders = collect_records(near.iter().copied(), self.contributions.types(), is_used);
+        let record_sets = builders.into_iter().map(RrSetBuilder::finish).collect();
+        Some(Arc::new(NameEntry { record_sets, is_service: true, ..NameEntry::default() }))
+    }
+
+    /// The answers for the same service below `near`.
+    pub(crate) fn near(&self) -> &NameEntry {
+        self.near.as_deref().unwrap_or(self)
     }
 
     /// The record set of one type.
@@ -86,7 +109,7 @@ impl NameEntry {
 
     /// Whether this is the name of a service. Then each record belongs to one of its instances.
     pub(crate) fn is_service(&self) -> bool {
-        self.contributions.first().is_some_and(Contribution::is_instance)
+        self.is_service
     }
 
     /// All record sets, sorted by type.

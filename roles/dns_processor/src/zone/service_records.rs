@@ -53,7 +53,7 @@ pub(super) fn service_records(settings: &ZoneSettings, host_name: &DnsName, host
 fn target_of(settings: &ZoneSettings, host_name: &DnsName, host: &CatalogHost, instance: &CatalogInstance<'_>) -> Option<DnsName> {
     match instance.addresses.first() {
         _ if instance.entry.address.is_empty() => Some(host_name.clone()),
-        Some(_) if instance.addresses == host.addresses => Some(host_name.clone()),
+        Some(_) if instance.addresses == host.usable_addresses() => Some(host_name.clone()),
         Some(address) => Some(outside_name(settings, &name_of_address(*address))),
         None => DnsName::parse(instance.host_name?).ok(),
     }

@@ -116,6 +116,16 @@ impl ZoneSettings {
         })
     }
 
+    /// For a name at or below `near`, the key of the same name below `service`. A zone that is itself called `near` has no such names.
+    pub(crate) fn service_key_of_near(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let (zone, _) = self.zone_of(key)?;
+        // A key has no root label.
+        let (apex, relative) = key.split_at(zone.wire().len() - 1);
+        let service = relative.strip_prefix(b"\x04near")?;
+        let has_services = *zone == self.cluster || self.mirrors().any(|(mirror, _)| mirror == zone);
+        has_services.then(|| [apex, b"\x07service", service].concat())
+    }
+
     /// All zones of this server, including reverse zones.
     pub fn zones(&self) -> impl Iterator<Item = &DnsName> {
         self.zones.iter().map(|(name, _)| name)

@@ -1,7 +1,9 @@
 //! All that host files say about a host.
 
+use std::collections::BTreeSet;
+
 use hivemind_sections::catalog::HostServices;
-use hivemind_sections::{Section, SectionError};
+use hivemind_sections::{HttpRoutes, Section, SectionError};
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::codec::SECTION_LIMIT;
 use hivemind_types::wire::host_config::Section as ConfigSection;
@@ -16,11 +18,13 @@ pub struct HostDefinition {
     /// The name, addresses, routes and records. Its services are a conversion of `services`, which released functions lend out.
     pub(crate) file: HostFile,
     pub(crate) services: ServiceDefinitions,
+    /// The positions of the routes with `near = true`.
+    pub(crate) near_routes: BTreeSet<usize>,
 }
 
 impl HostDefinition {
-    pub(crate) fn new(file: HostFile, services: ServiceDefinitions) -> Self {
-        HostDefinition { file: file.with_services(&services), services }
+    pub(crate) fn new(file: HostFile, services: ServiceDefinitions, near_routes: BTreeSet<usize>) -> Self {
+        HostDefinition { file: file.with_services(&services), services, near_routes }
     }
 
     /// The name of the host.
@@ -30,7 +34,11 @@ impl HostDefinition {
 
     /// The sections to publish, with these services. A kind that lost its last entry must reach its subscribers too, so none is missing.
     pub fn sections(&self, services: &HostServices) -> Vec<ConfigSection> {
-        vec![encode(&self.file.dns), encode(&self.file.host), encode(&self.file.http), encode(services)]
+        vec![encode(&self.file.dns), encode(&self.file.host), encode(&self.routes()), encode(services)]
+    }
+
+    fn routes(&self) -> HttpRoutes {
+        HttpRoutes::new(self.file.http.clone(), self.near_routes.clone())
     }
 
     /// The parts that are too large to publish, each with the key of its entries in a file.
@@ -44,8 +52,7 @@ impl HostDefinition {
             // The parser reports a repeated service, with its line.
             Ok(()) | Err(_) => {}
         }
-        for (key, what, size) in [("http", "HTTP routes", self.file.http.encode().len()), ("dns", "records", self.file.dns.encode().len())]
-        {
+        for (key, what, size) in [("http", "HTTP routes", self.routes().encode().len()), ("dns", "records", self.file.dns.encode().len())] {
             if size > SECTION_LIMIT {
                 parts.push((key, FileProblem::SectionTooLarge { what, size, max: SECTION_LIMIT }));
             }
@@ -56,7 +63,7 @@ impl HostDefinition {
 
 impl From<HostFile> for HostDefinition {
     fn from(file: HostFile) -> Self {
-        HostDefinition { services: file.service_definitions(), file }
+        HostDefinition { services: file.service_definitions(), file, near_routes: BTreeSet::new() }
     }
 }
 

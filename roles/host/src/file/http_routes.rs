@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::catalog::names;
 use hivemind_sections::limits::{MAX_HEADERS, MAX_ROUTES, MAX_SERVER_NAMES};
-use hivemind_sections::{HttpRoute, SectionError};
+use hivemind_sections::{HttpRoute, HttpRoutes, SectionError};
 use toml::de::DeValue;
 
 use super::error::FileProblem;
@@ -18,22 +18,28 @@ const SERVICE_EXAMPLE: &str = "`service = \"web\"`";
 const CERTIFICATE_EXAMPLE: &str = "`certificate = \"example.org\"`";
 const HEADERS_EXAMPLE: &str = "`headers = { X-Frame-Options = \"DENY\" }`";
 
-/// Returns the routes of a file with their byte offsets.
-pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> Vec<(usize, HttpRoute)> {
-    let Some(field) = table.optional("http") else { return Vec::new() };
-    let mut routes = Vec::new();
+/// Returns the byte offsets of the routes of a file, and the routes.
+pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usize>, HttpRoutes) {
+    let Some(field) = table.optional("http") else { return Default::default() };
+    let mut offsets = Vec::new();
+    let mut routes = HttpRoutes::default();
     let mut seen = BTreeSet::new();
     for entry in field.entries(MAX_ROUTES, EXAMPLE, errors) {
-        let Some(table) = entry.table(&["names", "path", "service", "certificate", "headers"], EXAMPLE, errors) else { continue };
+        let Some(table) = entry.table(&["names", "path", "service", "certificate", "headers", "near"], EXAMPLE, errors) else { continue };
+        let is_near = table.optional("near").and_then(|field| field.boolean("`near = true`", errors));
         let Some(route) = read_route(&table, errors) else { continue };
         for name in &route.names {
             if !seen.insert((name.clone(), route.path.clone())) {
                 table.error("names", FileProblem::DuplicateRoute { route: format!("{name}{}", route.path) }, errors);
             }
         }
-        routes.push((entry.offset, route));
+        if is_near == Some(true) {
+            routes.near.insert(offsets.len());
+        }
+        offsets.push(entry.offset);
+        routes.section.routes.push(route);
     }
-    routes
+    (offsets, routes)
 }
 
 fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRoute> {

@@ -1,6 +1,6 @@
 //! Merges several host files into one host. Files that are valid one by one can still conflict with each other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hivemind_types::text_file;
@@ -9,7 +9,7 @@ use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST,
 };
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection};
+use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpRoutes};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 
@@ -32,6 +32,7 @@ pub(crate) struct ParsedFile {
     text: String,
     host: HostFile,
     services: ServiceDefinitions,
+    near_routes: BTreeSet<usize>,
     offsets: EntryOffsets,
 }
 
@@ -43,7 +44,14 @@ impl ParsedFile {
     pub(crate) fn parse(path: &Path, bytes: &[u8], name: &NodeName, rules: &HostFileRules) -> Result<ParsedFile, Vec<HostFileError>> {
         let ParsedHost { host, offsets, .. } = parse_host(path, bytes, Some(name), rules)?;
         let text = text_file::decode(bytes).expect("a parsed file is text");
-        Ok(ParsedFile { path: path.to_owned(), text: text.into_owned(), host: host.file, services: host.services, offsets })
+        Ok(ParsedFile {
+            path: path.to_owned(),
+            text: text.into_owned(),
+            host: host.file,
+            services: host.services,
+            near_routes: host.near_routes,
+            offsets,
+        })
     }
 
     fn error(&self, offset: usize, key: String, problem: FileProblem) -> HostFileError {
@@ -100,7 +108,7 @@ pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRule
         errors.push(file.error(offset, format!("dns[{index_in_file}]"), problem));
     }
     let dns = DnsSection { records: records.into_iter().cloned().collect() };
-    let host = HostDefinition::new(HostFile { host, http, dns, ..HostFile::empty(name.clone()) }, services);
+    let host = HostDefinition::new(HostFile { host, http: http.section, dns, ..HostFile::empty(name.clone()) }, services, http.near);
     for (key, problem) in host.oversized_parts() {
         let last_file = files.iter().rfind(|file| file.offsets.has(key));
         errors.extend(last_file.map(|file| file.error(0, String::new(), problem)));
@@ -165,16 +173,16 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
     services
 }
 
-fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpSection {
-    let mut routes = Vec::new();
+fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpRoutes {
+    let mut merged = HttpRoutes::default();
     let (mut name_count, mut header_count) = (0, 0);
     let mut seen: BTreeMap<(&str, &str), (&ParsedFile, usize)> = BTreeMap::new();
     for file in files {
         for (index, (route, offset)) in file.host.http.routes.iter().zip(&file.offsets.routes).enumerate() {
             let key = format!("http[{index}]");
-            if routes.len() == MAX_ROUTES {
+            if merged.section.routes.len() == MAX_ROUTES {
                 errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what: "HTTP routes", max: MAX_ROUTES }));
-                return HttpSection { routes };
+                return merged;
             }
             name_count += route.names.len();
             header_count += route.names.len() * route.headers.len();
@@ -184,7 +192,7 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpS
             ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
                 errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what, max }));
-                return HttpSection { routes };
+                return merged;
             }
             for name in &route.names {
                 if let Some((first_file, first_offset)) = seen.insert((name, &route.path), (*file, *offset)) {
@@ -192,10 +200,13 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpS
                     errors.push(file.error(*offset, key.clone(), FileProblem::DuplicateRouteInOtherFile { route, location }));
                 }
             }
-            routes.push(route.clone());
+            if file.near_routes.contains(&index) {
+                merged.near.insert(merged.section.routes.len());
+            }
+            merged.section.routes.push(route.clone());
         }
     }
-    HttpSection { routes }
+    merged
 }
 
 fn merge_records<'a>(files: &[&'a ParsedFile], errors: &mut Vec<HostFileError>) -> Vec<(RecordOrigin<'a>, &'a DnsRecord)> {

@@ -23,7 +23,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
-use hivemind_sections::{DnsSection, HostSection, HttpSection, dns_names};
+use hivemind_sections::{DnsSection, HostSection, dns_names};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 use hivemind_types::text_file::{self, NotText};
@@ -153,7 +153,7 @@ fn read_host(
     let name = read_name(file, table, expected_name, rules, errors);
     let (address_offsets, addresses): (Vec<usize>, Vec<_>) = read_addresses(table, errors).into_iter().unzip();
     let services = services::read(table, rules, errors);
-    let (route_offsets, routes): (Vec<usize>, Vec<_>) = http_routes::read(table, errors).into_iter().unzip();
+    let (route_offsets, routes) = http_routes::read(table, errors);
     let records = dns_records::read(table, rules, errors);
     let name = name?;
     let derived_names = DerivedNames::new(&name, rules);
@@ -161,9 +161,8 @@ fn read_host(
     let record_offsets = records.iter().map(|entry| entry.offset).collect();
     let offsets = EntryOffsets { addresses: address_offsets, services: services.offsets, routes: route_offsets, records: record_offsets };
     let records = records.into_iter().map(|entry| entry.record).collect();
-    let file =
-        HostFile { host: HostSection { addresses }, http: HttpSection { routes }, dns: DnsSection { records }, ..HostFile::empty(name) };
-    let host = HostDefinition::new(file, services.definitions);
+    let file = HostFile { host: HostSection { addresses }, http: routes.section, dns: DnsSection { records }, ..HostFile::empty(name) };
+    let host = HostDefinition::new(file, services.definitions, routes.near);
     if errors.is_empty() {
         for (key, problem) in host.oversized_parts() {
             table.error(key, problem, errors);

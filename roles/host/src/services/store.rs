@@ -136,13 +136,15 @@ struct LastValidFile {
     /// Missing in a file of 0.1.1.
     #[serde(default)]
     model: Option<ServiceDefinitions>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    near_routes: BTreeSet<usize>,
 }
 
 /// The content of the host files when they were last valid. `None` if that is not known.
 pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
-    let LastValidFile { file, model } = serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
+    let LastValidFile { file, model, near_routes } = serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
     Some(match model {
-        Some(services) => HostDefinition::new(file, services),
+        Some(services) => HostDefinition::new(file, services, near_routes),
         None => file.into(),
     })
 }
@@ -239,7 +241,7 @@ impl Store {
 
     /// Saves the content of the host files, so that health checks and `drain` also work after a restart if a file has an error then.
     pub(super) async fn save_last_valid(&mut self, host: &HostDefinition) {
-        let file = LastValidFile { file: host.file.clone(), model: Some(host.services.clone()) };
+        let file = LastValidFile { file: host.file.clone(), model: Some(host.services.clone()), near_routes: host.near_routes.clone() };
         let bytes = serde_json::to_vec(&file).expect("a host consists of strings, numbers and lists");
         if let Err(error) = self.replace((LAST_VALID_FILE, bytes)).await {
             tracing::warn!(%error, "cannot save the content of the host files");

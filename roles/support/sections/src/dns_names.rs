@@ -1,5 +1,7 @@
 //! Validation of the DNS names that sections contain.
 
+use std::net::{IpAddr, Ipv4Addr};
+
 use hivemind_types::error::NameError;
 use hivemind_types::ids::NodeName;
 use thiserror::Error;
@@ -117,6 +119,17 @@ pub fn belongs_to_others(name: &str, cluster_zone: &str, host: &NodeName) -> boo
         Some("service" | "ns" | "addr") => true,
         Some(_) | None => false,
     }
+}
+
+/// The address with this canonical reverse name (RFC 1035, section 3.5, and RFC 3596, section 2.5).
+pub fn reversed_address(name: &str) -> Option<IpAddr> {
+    if let Some(labels) = name.strip_suffix(".in-addr.arpa.") {
+        let bytes: Vec<&str> = labels.split('.').rev().collect();
+        return bytes.join(".").parse::<Ipv4Addr>().ok().map(IpAddr::V4);
+    }
+    let digits: String = name.strip_suffix(".ip6.arpa.")?.split('.').rev().collect();
+    let number = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32)?;
+    Some(IpAddr::V6(number.into()))
 }
 
 #[cfg(test)]

@@ -202,14 +202,16 @@ struct EncodedRegistryHost {
     /// Missing if the released fields say all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     model: Option<Vec<ServiceEntry>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ship: Option<String>,
 }
 
 impl RegistryHost {
     /// What the registry has for a host of the view.
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
-        let EncodedRegistryHost { released, model } = from_json(view.registered.get(&node)?).ok()?;
+        let EncodedRegistryHost { released, model, ship } = from_json(view.registered.get(&node)?).ok()?;
         let entries = model.unwrap_or_else(|| released.services.into_iter().map(ServiceEntry::from).collect());
-        Some(RegistryHost::new(released.address, released.revision, entries))
+        Some(RegistryHost { ship, ..RegistryHost::new(released.address, released.revision, entries) })
     }
 
     /// Encodes the value for the view.
@@ -219,7 +221,7 @@ impl RegistryHost {
         let services: Vec<RegisteredService> = self.entries.iter().filter_map(convert).collect();
         let is_complete = services.iter().cloned().map(ServiceEntry::from).collect::<Vec<_>>() == self.entries;
         let released = RegisteredHost { address: self.address, revision: self.revision, services };
-        to_json(&EncodedRegistryHost { released, model: (!is_complete).then_some(self.entries) })
+        to_json(&EncodedRegistryHost { released, model: (!is_complete).then_some(self.entries), ship: self.ship })
     }
 }
 

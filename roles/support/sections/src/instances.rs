@@ -10,7 +10,7 @@ use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::catalog::{CatalogHost, CatalogInstance, Readiness, names};
+use crate::catalog::{CatalogHost, CatalogInstance, Distance, Readiness, Viewpoint, names, nearest};
 
 /// One instance of a service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -32,6 +32,12 @@ pub struct ServiceInstance {
     pub all_tags: Vec<String>,
     /// Any names and values.
     pub meta: BTreeMap<String, String>,
+    /// The site of its host.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// How far that site is from this node. The least one is the nearest.
+    #[serde(skip)]
+    pub distance: Distance,
 }
 
 /// The instances on one host, with their readiness.
@@ -56,7 +62,7 @@ impl ServiceInstances {
     /// The instances after a change of the view.
     #[must_use]
     pub fn update(&self, view: &View, changed: &ViewChanges) -> Self {
-        if changed.everything {
+        if Viewpoint::may_have_moved(view, changed) {
             return ServiceInstances::new(view);
         }
         let mut instances = self.clone();
@@ -98,6 +104,11 @@ impl ServiceInstances {
         self.services.keys().flat_map(|service| self.served_among(service, |_| true)).cloned().collect()
     }
 
+    /// The served instances of a service in the site of this node, or else in the nearest site that has some. Sorted by host.
+    pub fn near(&self, service: &str) -> Vec<&ServiceInstance> {
+        nearest(self.served_among(service, |_| true), |instance| instance.distance.clone())
+    }
+
     /// The instances of a service that clients should use if they can only use those that `is_usable` accepts, sorted by host. `is_usable`
     /// sees each instance of the service once.
     pub fn served_among(&self, service: &str, mut is_usable: impl FnMut(&ServiceInstance) -> bool) -> Vec<&ServiceInstance> {
@@ -132,6 +143,8 @@ fn host_instances(view: &View, node: NodeId) -> HostInstances {
             id,
             all_tags: entry.tags.clone(),
             meta: entry.meta.clone(),
+            site: host.placement.site.clone(),
+            distance: host.placement.distance.clone(),
         };
         Some((readiness?, instance))
     };

@@ -5,7 +5,7 @@
 //! |---|---|---|
 //! | `host` | [`HostSection`] | the addresses of the machine |
 //! | `service` | [`catalog::HostServices`] | the services that run on it |
-//! | `http` | [`HttpSection`] | the HTTP requests that reverse proxies send to its services |
+//! | `http` | [`HttpRoutes`] | the HTTP requests that reverse proxies send to its services |
 //! | `dns` | [`DnsSection`] | additional DNS records |
 //!
 //! A section is a JSON object, unless a host has hundreds of services. Readers ignore unknown fields, and a missing field has its default, so that hosts with a newer or older
@@ -16,6 +16,7 @@
 pub mod catalog;
 pub mod dns_names;
 mod encoding;
+mod http_routes;
 mod instances;
 pub mod limits;
 mod publishers;
@@ -38,6 +39,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub use catalog::{CheckState, Readiness, Registration, ServiceRequestError, ServiceSelector, ServiceSelectorError, name_of_address};
+pub use http_routes::HttpRoutes;
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};

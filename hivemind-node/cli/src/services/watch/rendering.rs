@@ -11,7 +11,7 @@ use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::registry::EntryName;
 use hivemind_client::later::PROTECTED;
 use hivemind_core::regions::Subject;
-use hivemind_sections::catalog::names;
+use hivemind_sections::catalog::{Distance, names, nearest};
 use hivemind_template::Template;
 use serde_json::{Map, Value};
 
@@ -24,7 +24,7 @@ const MAX_SOURCES: usize = 200;
 type Function = fn(&Reader, &str, Option<&Value>) -> Result<Value, String>;
 
 /// The functions of templates. Each has a name as its argument, and some have a second one.
-const FUNCTIONS: [(&str, Function); 5] = [("key", key), ("keys", keys), ("service", service), ("app", app), ("srv", srv)];
+const FUNCTIONS: [(&str, Function); 6] = [("key", key), ("keys", keys), ("service", service), ("near", near), ("app", app), ("srv", srv)];
 
 /// Why a rendering has not produced an output.
 pub(super) enum NoOutput {
@@ -100,9 +100,23 @@ fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, Strin
 
 /// The instances of a service, or those with a tag.
 fn service(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
+    instances(reader, name, tag).map(Value::from)
+}
+
+/// The served instances of [`service`] in the own site, or else in the nearest site that has some.
+fn near(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
+    let served = instances(reader, name, tag)?.into_iter().filter(|instance| instance["served"] == true);
+    let distance = |instance: &Value| {
+        let rank = instance["distance"].as_u64().and_then(|rank| u16::try_from(rank).ok());
+        Distance::new(rank.unwrap_or_default(), instance["site"].as_str())
+    };
+    Ok(nearest(served, distance).into())
+}
+
+fn instances(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Vec<Value>, String> {
     let mut instances = reader.items(Source::Services, &format!("{}/", names::label(name)))?;
     instances.retain(|one| one.get("written_name").unwrap_or(&one["name"]).as_str().is_some_and(|own| names::selects(name, own)));
-    let Some(tag) = tag else { return Ok(instances.into()) };
+    let Some(tag) = tag else { return Ok(instances) };
     let wanted = tag.as_str().map_or_else(|| tag.to_string(), str::to_owned);
     let has_tag = |instance: &Value| {
         // A node with version 0.1.1 sends `all_tags` only for some instances.
@@ -131,8 +145,8 @@ pub(super) fn render(path: &Path, mut data: Map<String, Value>, lists: &Lists, u
         let reader = Arc::clone(&reader);
         template.add_function(name, move |arguments| match arguments {
             [Value::String(first)] => function(&reader, first, None),
-            [Value::String(first), second] if matches!(name, "key" | "service") => function(&reader, first, Some(second)),
-            _ => Err(format!("write {name}(\"NAME\"); only key() and service() have a second argument")),
+            [Value::String(first), second] if matches!(name, "key" | "service" | "near") => function(&reader, first, Some(second)),
+            _ => Err(format!("write {name}(\"NAME\"); only key(), service() and near() have a second argument")),
         });
     }
     let mut render = || {

@@ -21,6 +21,7 @@ use hivemind_core::regions::{
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::feature::TIMING;
 use hivemind_runtime::registry::{is_gone, tie_to_ephemeral_host};
+use hivemind_sections::catalog::Viewpoint;
 use schemars::JsonSchema;
 use time::OffsetDateTime;
 
@@ -345,7 +346,11 @@ fn complete_answer(
         let other = entry.member().filter(|member| Some(member) != access.member().as_ref());
         let host = other.map(|name| {
             let view = access.request.app.handle.view();
-            let address = view.as_ref().and_then(|view| view.member_by_name(&name)?.addresses.first().map(std::net::SocketAddr::ip));
+            let address = view.as_ref().and_then(|view| {
+                let member = view.member_by_name(&name)?;
+                let placement = Viewpoint::from(&**view).placement_of(member);
+                member.addresses.iter().map(std::net::SocketAddr::ip).find(|address| !placement.withholds(*address))
+            });
             address.map_or_else(|| name.to_string(), |address| if address.is_ipv6() { format!("[{address}]") } else { address.to_string() })
         });
         entry.prepare_for_list(host.as_deref(), shows_passwords);

@@ -11,6 +11,7 @@ use hivemind_types::wire::member_info::MemberInfo;
 
 use super::entry::ServiceEntry;
 use super::host_services::HostServices;
+use super::placement::{Placement, Viewpoint, is_absent};
 use super::registry_host::RegistryHost;
 use crate::{Health, HealthStatus, HostSection, Section as _, SectionError, Service, WhenAllFail};
 
@@ -59,8 +60,10 @@ impl Readiness {
 pub struct CatalogHost {
     /// The name of the member. For a host outside the cluster, see [`name_of_address`].
     pub name: NodeName,
-    /// Its addresses, the most suitable one first.
+    /// Its addresses, the most suitable one first. Clients get only the [usable ones](Self::usable_addresses).
     pub addresses: Vec<IpAddr>,
+    /// Where it is, as the clients see it.
+    pub placement: Placement,
     /// How suitable its services are, apart from their health checks. `None`: an operator drained the host.
     pub readiness: Option<Readiness>,
     /// Its services. Those of the registry are last.
@@ -80,6 +83,8 @@ pub struct CatalogInstance<'a> {
     pub id: String,
     /// The IP addresses at which clients reach it.
     pub addresses: Vec<IpAddr>,
+    /// Its private addresses on another ship. Only people see them.
+    pub withheld_addresses: Vec<IpAddr>,
     /// The name of the machine at which clients reach it, if it has no addresses.
     pub host_name: Option<&'a str>,
     /// The result of the worst check that counts for it. `None` if there is none.
@@ -91,7 +96,15 @@ pub struct CatalogInstance<'a> {
 impl CatalogHost {
     /// A host that is up.
     pub fn new(name: NodeName, addresses: Vec<IpAddr>, services: HostServices) -> Self {
-        CatalogHost { name, addresses, readiness: Some(Readiness::Ready), services, error: None, is_outside: false }
+        CatalogHost {
+            name,
+            addresses,
+            placement: Placement::default(),
+            readiness: Some(Readiness::Ready),
+            services,
+            error: None,
+            is_outside: false,
+        }
     }
 
     /// All hosts with services in a view. A host can occur twice.
@@ -101,15 +114,28 @@ impl CatalogHost {
 
     /// A host of a view. `None` if nothing is known about it.
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
+        Self::seen_from(view.into(), node)
+    }
+
+    /// Like [`of`](Self::of), for clients in any site.
+    pub fn seen_from(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
+        let view = viewpoint.view();
         if !view.configs.contains_key(&node) && !view.registered.contains_key(&node) {
             return None;
         }
-        Self::with_config(view.configs.get(&node), |services| Self::with_published(view, node, services))
+        Self::with_config(view.configs.get(&node), |services| Self::with_services(viewpoint, node, services))
     }
 
     /// A host that is down, with its last addresses and services. Clients get none of its instances. `None` if it is not down.
     pub fn last_known(view: &View, node: NodeId) -> Option<Self> {
-        let member = &view.cluster_state.absent_by_id().get(&node)?.member;
+        Self::last_seen_from(view.into(), node)
+    }
+
+    /// Like [`last_known`](Self::last_known), for clients in any site.
+    pub fn last_seen_from(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
+        let view = viewpoint.view();
+        let member = view.cluster_state.absent_by_id().get(&node).filter(|_| is_absent(view, node)).map(|host| &host.member)?;
+        let placement = viewpoint.placement_of(member);
         let config = view.last_configs().get(&node);
         let mut addresses = published_addresses(config);
         if addresses.is_empty() && view.registered.contains_key(&node) {
@@ -117,7 +143,7 @@ impl CatalogHost {
         }
         Self::with_config(config, |mut services| {
             services.add_from_registry(RegistryHost::of(view, node).unwrap_or_default().entries);
-            Some(CatalogHost { readiness: None, ..Self::new(member.name.clone(), addresses, services) })
+            Some(CatalogHost { readiness: None, placement, ..Self::new(member.name.clone(), addresses, services) })
         })
     }
 
@@ -132,10 +158,15 @@ impl CatalogHost {
 
     /// Like [`of`](Self::of), as if the host had published `services`.
     pub fn with_published(view: &View, node: NodeId, services: HostServices) -> Option<Self> {
+        Self::with_services(view.into(), node, services)
+    }
+
+    fn with_services(viewpoint: Viewpoint<'_>, node: NodeId, services: HostServices) -> Option<Self> {
+        let view = viewpoint.view();
         let registered = RegistryHost::of(view, node);
         let mut host = match view.cluster_state.member(node) {
-            Some(member) => Self::of_member(view, member, services),
-            None => Self::outside(node, registered.as_ref()?.address)?,
+            Some(member) => CatalogHost { placement: viewpoint.placement_of(member), ..Self::of_member(view, member, services) },
+            None => Self::outside(viewpoint, node, registered.as_ref()?)?,
         };
         host.services.add_from_registry(registered.unwrap_or_default().entries);
         Some(host)
@@ -145,29 +176,39 @@ impl CatalogHost {
         let node = member.node;
         let mut addresses = published_addresses(view.configs.get(&node));
         // A member without the role `host` can have entries in the registry too.
-        if addresses.is_empty() && view.registered.contains_key(&node) && !view.cluster_state.has_failed(node) {
+        if addresses.is_empty() && view.registered.contains_key(&node) && !view.has_failed(node) {
             addresses = peer_addresses(member);
         }
         CatalogHost { readiness: Readiness::of_host(view.availability(node)), ..Self::new(member.name.clone(), addresses, services) }
     }
 
-    fn outside(node: NodeId, address: Option<IpAddr>) -> Option<Self> {
+    fn outside(viewpoint: Viewpoint<'_>, node: NodeId, registered: &RegistryHost) -> Option<Self> {
+        let placement = viewpoint.placement_in(registered.ship.as_deref(), registered.ship.is_some());
+        let address = registered.address;
         let name = match address {
             Some(address) => name_of_address(address),
             None if node.is_outside() => NodeName::new(&super::names::label(&format!("outside-{node}"))).ok()?,
             // The host is down, or has just left.
             None => return None,
         };
-        Some(CatalogHost { is_outside: true, ..Self::new(name, Vec::from_iter(address), HostServices::default()) })
+        Some(CatalogHost { is_outside: true, placement, ..Self::new(name, Vec::from_iter(address), HostServices::default()) })
     }
 
-    /// The name in lists. A host outside the cluster has its address there.
+    /// The name in lists. A host outside the cluster has its address there, and its ship: `192.168.1.9@aurora`.
     pub fn shown_name(&self) -> String {
         match (self.addresses.first(), self.services.entries.first()) {
-            (Some(address), _) if self.is_outside => address.to_string(),
+            (Some(address), _) if self.is_outside => match &self.placement.site {
+                Some(ship) => format!("{address}@{ship}"),
+                None => address.to_string(),
+            },
             (None, Some(entry)) if self.is_outside => entry.address.clone(),
             _ => self.name.to_string(),
         }
+    }
+
+    /// Its addresses without the private ones of another ship.
+    pub fn usable_addresses(&self) -> Vec<IpAddr> {
+        self.addresses.iter().copied().filter(|address| !self.placement.withholds(*address)).collect()
     }
 
     /// Whether clients should get an instance at the addresses of the host, but it has none.
@@ -183,12 +224,24 @@ impl CatalogHost {
             while entry.id.is_none() && chosen_ids.contains(&id) {
                 id.push('+');
             }
-            let addresses = entry.addresses(&self.name, &self.addresses);
+            let mut addresses = entry.addresses(&self.name, &self.addresses);
             let host_name = entry.host_name().filter(|_| addresses.is_empty());
+            let withheld_addresses = addresses.extract_if(.., |address| self.placement.withholds(*address)).collect();
             let health = Health::worst(self.services.checks_of(entry).map(|(_, check)| check));
             let readiness = self.readiness.and_then(|host| host.of_entry(entry, health.as_ref()));
-            CatalogInstance { entry, id, addresses, host_name, health, readiness }
+            let mut instance = CatalogInstance { entry, id, addresses, withheld_addresses, host_name, health, readiness };
+            if instance.is_withheld() || self.placement.is_out_of_reach {
+                instance.readiness = None;
+            }
+            instance
         })
+    }
+}
+
+impl CatalogInstance<'_> {
+    /// Whether it has only private addresses on another ship.
+    pub fn is_withheld(&self) -> bool {
+        self.addresses.is_empty() && !self.withheld_addresses.is_empty()
     }
 }
 

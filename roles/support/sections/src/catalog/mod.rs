@@ -11,6 +11,7 @@ mod entry;
 mod host;
 mod host_services;
 pub mod names;
+mod placement;
 mod registry_host;
 mod selector;
 
@@ -19,6 +20,7 @@ pub use check::{CheckSpec, CheckState, Probe, UrlProbe};
 pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};
 pub use host::{CatalogHost, CatalogInstance, Readiness, name_of_address};
 pub use host_services::HostServices;
+pub use placement::{Distance, Placement, Viewpoint, is_absent, is_site_local, nearest};
 pub use registry_host::RegistryHost;
 pub use selector::{ServiceSelector, ServiceSelectorError};
 

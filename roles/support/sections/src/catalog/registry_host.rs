@@ -10,6 +10,8 @@ use super::entry::ServiceEntry;
 pub struct RegistryHost {
     /// The address of a host outside the cluster. `None` for a member, and if the entries have a host name.
     pub address: Option<IpAddr>,
+    /// The site behind NAT in which `address` is a private one.
+    pub ship: Option<String>,
     /// The revision of the last change.
     pub revision: u64,
     /// The instances on the host.
@@ -19,6 +21,6 @@ pub struct RegistryHost {
 impl RegistryHost {
     /// The value with these fields.
     pub fn new(address: Option<IpAddr>, revision: u64, entries: Vec<ServiceEntry>) -> Self {
-        RegistryHost { address, revision, entries }
+        RegistryHost { address, ship: None, revision, entries }
     }
 }

@@ -64,7 +64,9 @@ impl ServiceHost {
     /// A host of a view. `None` if nothing is known about it.
     #[deprecated(since = "0.1.2", note = "it omits services with an id or an address; use `catalog::CatalogHost::of`")]
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
-        let CatalogHost { name, addresses, readiness, services, .. } = CatalogHost::of(view, node)?;
+        let host = CatalogHost::of(view, node)?;
+        let addresses = host.usable_addresses();
+        let CatalogHost { name, readiness, services, .. } = host;
         let with_origin = |entry: ServiceEntry| Some((entry.to_service()?, entry.registration));
         Some(ServiceHost { name, addresses, readiness, services: services.entries.into_iter().filter_map(with_origin).collect() })
     }
