@@ -4,6 +4,7 @@ mod admission;
 mod batch_verification;
 mod copies;
 mod own_membership;
+mod sites;
 
 // Modules that contain nothing for programs that embed a node are hidden.
 #[doc(hidden)]

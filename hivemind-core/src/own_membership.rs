@@ -1,5 +1,6 @@
 //! What a node knows about itself and its own membership.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use imbl::OrdSet;
@@ -7,6 +8,8 @@ use imbl::OrdSet;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{Epoch, NodeId, NodeName, Position, PublicKey};
+use crate::settings::Settings;
+use crate::wire::feature::{FeatureName, SITES};
 use crate::wire::member_info::RoleSpec;
 
 /// The phase of a node's membership.
@@ -57,6 +60,15 @@ impl OwnMembership<'_> {
         self.phase == Phase::Member && self.is_degraded
     }
 
+    /// The addresses that the cluster may know. A host of a ship tells them only once it is a member on that ship. Until then, other nodes,
+    /// and all of an older version, would take them for addresses that they can reach.
+    pub(crate) fn declared_addresses(&self, ctx: &Context<'_>) -> &[SocketAddr] {
+        let Some(location) = ctx.settings.location().filter(|location| location.is_behind_nat) else { return &self.profile.addresses };
+        let member = self.cluster_state.filter(|state| state.has_feature(SITES)).and_then(|state| state.member(ctx.node));
+        let is_known = member.is_some_and(|member| member.is_aboard() && member.site() == Some(location.site.as_str()));
+        if is_known { &self.profile.addresses } else { &[] }
+    }
+
     /// Whether a cluster state belongs to the generation that this node follows.
     pub(crate) fn follows(&self, state: &ClusterState) -> bool {
         self.epoch.is_none_or(|epoch| epoch.history() == state.epoch().history())
@@ -69,6 +81,11 @@ impl OwnMembership<'_> {
         let is_voter = state.is_some_and(|state| state.member_by_key(key).is_some_and(|member| state.is_voter(member.node)));
         is_voter && *key != ctx.keys.public()
     }
+}
+
+/// The features of a node, and its location if the cluster knows sites.
+pub(crate) fn declared_features(settings: &Settings, has_sites: bool) -> BTreeSet<FeatureName> {
+    settings.features.iter().filter(|feature| has_sites || !feature.declares_location()).cloned().collect()
 }
 
 /// Whether another node has left or failed, restarts, or does not answer this node.

@@ -7,7 +7,7 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CORE: &str = "hivemind-core/src/";
 /// These modules do not import each other. `machine` passes data between them.
-const SUBSYSTEMS: [&str; 7] = ["admission", "membership", "control", "copies", "events", "configs", "role"];
+const SUBSYSTEMS: [&str; 8] = ["admission", "membership", "sites", "control", "copies", "events", "configs", "role"];
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of the simulator.
 const ROLE_LISTS: [&str; 3] = ["hivemind-node/daemon/src/roles.rs", "hivemind-lite/src/roles.rs", "tests/sim/src/roles.rs"];
 

@@ -25,6 +25,10 @@ use crate::wire::member_info::{JoinRequest, MemberInfo, SignedJoin};
 
 /// Each request goes to this many seeds, and to as many known members.
 const RECIPIENTS: usize = 3;
+/// A restarted member with a site waits this long for an answer.
+const RESUME_PATIENCE: Duration = Duration::from_secs(2);
+/// It waits this long for a snapshot.
+const RESYNC_PATIENCE: Duration = Duration::from_secs(15);
 
 /// The current request to join, resume or resync.
 #[derive(Debug, Default)]
@@ -44,6 +48,8 @@ struct Attempt {
     responses: JoinResponses,
     /// When the request was last sent.
     sent_at: Option<Time>,
+    /// When it was first sent, or when a part of the answer last arrived.
+    progress_at: Time,
 }
 
 /// The requests with which this node obtains and confirms its membership.
@@ -116,7 +122,23 @@ impl Admission {
     pub(crate) fn start_request(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.client.attempt.number += 1;
         self.client.attempt.sent_at = None;
+        self.client.attempt.progress_at = ctx.now.time;
         self.send_request(self.client.attempt.number, own, ctx);
+    }
+
+    /// Whether this node should act as a member with the state that it has, because no answer comes. Its site must work while it is cut off,
+    /// even if all its hosts have restarted. If the membership has ended, the first member that knows will say so.
+    pub(crate) fn may_continue_alone(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> bool {
+        let Some(state) = own.cluster_state.filter(|state| own.follows(state) && state.is_sufficient_for(ctx.node)) else { return false };
+        if state.member(ctx.node).is_none_or(|member| member.site().is_none()) {
+            return false;
+        }
+        let patience = match own.phase {
+            Phase::Resuming => RESUME_PATIENCE,
+            Phase::Resyncing => RESYNC_PATIENCE,
+            Phase::Starting | Phase::Joining | Phase::Member | Phase::Stopped => return false,
+        };
+        ctx.now.time >= ctx.timers.links.to_any().overdue_at(self.client.attempt.progress_at, patience)
     }
 
     /// Sends the request again, unless `attempt` is outdated.
@@ -185,7 +207,7 @@ impl Admission {
             nonce,
             name: own.profile.name.clone(),
             key: ctx.keys.public(),
-            addresses: own.profile.addresses.clone(),
+            addresses: own.declared_addresses(ctx).to_vec(),
             roles: own.profile.roles.clone(),
             voter_eligible: own.profile.voter_eligible,
             features: ctx.settings.features.clone(),
@@ -207,8 +229,10 @@ impl Admission {
         let seeds = ctx.rng.sample(&seeds, if asks_seeds { RECIPIENTS } else { 0 });
         let own_key = ctx.keys.public();
         let members = own.cluster_state.into_iter().flat_map(|state| state.members().values());
+        let own_member = own.cluster_state.and_then(|state| state.member(ctx.node));
+        let can_connect = |member: &MemberInfo| own_member.map_or(!member.is_behind_nat(), |own| member.accepts_connections_from(own));
         let members: Vec<NodeId> =
-            members.filter(|member| member.key != own_key && !member.is_behind_nat()).map(|member| member.node).collect();
+            members.filter(|member| member.key != own_key && can_connect(member)).map(|member| member.node).collect();
         let members = ctx.rng.sample(&members, RECIPIENTS);
         if let Some(RecoveredVoter { key, address: Some(address) }) = self.client.claims.recovered_by {
             ctx.send_to(Recipient::Peer { key, address }, Channel::Ordered, message.clone());
@@ -266,6 +290,7 @@ impl Admission {
             | AdmissionMessage::RetryLater { .. }
             | AdmissionMessage::GrantExpired { .. } => None,
             AdmissionMessage::SnapshotChunk { position, total, offset, bytes } if self.wants_snapshot(own) => {
+                self.client.attempt.progress_at = ctx.now.time;
                 match self.client.snapshots.add_chunk(peer, position, total, offset, &bytes, ctx) {
                     Ok(snapshot) => self.on_complete_snapshot(peer, Box::new(snapshot?), own, ctx),
                     Err(reason) => {

@@ -51,11 +51,11 @@ impl ReturnAnnouncement {
         let Some(member) = cluster_state.member(node) else { return commands };
         // A node that has moved behind NAT gives up its vote first.
         let may_vote = member.voter_eligible || cluster_state.raft_members().contains_key(&node);
-        let must_keep_addresses = may_vote && own.profile.addresses.is_empty();
-        if member.addresses != own.profile.addresses && !must_keep_addresses {
+        let addresses = own.declared_addresses(ctx);
+        let must_keep_addresses = may_vote && addresses.is_empty();
+        if member.addresses != addresses && !must_keep_addresses {
             let seq = u64::from(ctx.boot.count()).max(member.address_seq + 1);
-            let addresses = own.profile.addresses.clone();
-            commands.push(ControlOperation::UpdateAddresses { node, seq, addresses });
+            commands.push(ControlOperation::UpdateAddresses { node, seq, addresses: addresses.to_vec() });
         }
         commands
     }

@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use crate::context::Context;
 use crate::ids::SectionKind;
-use crate::own_membership::{NodeProfile, OwnMembership};
+use crate::own_membership::{NodeProfile, OwnMembership, declared_features};
 use crate::time::Time;
 use crate::wire::command::Refusal;
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::feature::SITES;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::region::RegionName;
 use crate::wire::site::{Location, SiteName};
@@ -58,7 +59,7 @@ impl SettingsUpdate {
             |role: &RoleSpec| if self.refused_roles.contains(&role.name) { known(&role.name).cloned() } else { Some(role.clone()) };
         let roles: Vec<RoleSpec> = own.profile.roles.iter().filter_map(admitted).collect();
         let voter_eligible = if self.is_vote_refused { member.voter_eligible } else { own.profile.voter_eligible };
-        let mut features = ctx.settings.features.clone();
+        let mut features = declared_features(ctx.settings, own.cluster_state?.has_feature(SITES));
         self.wanted_site = ctx.settings.location().map(|location| location.site);
         if self.is_site_refused {
             Location::declare(Location::declared_in(&member.features).as_ref(), &mut features);

@@ -100,6 +100,7 @@ impl Configs {
         let jitter = ctx.rng.duration_below(pause);
         ctx.set_timer(pause / 2 + jitter, Timer::Compare { round });
         self.expire_requests(cluster, ctx);
+        self.anti_entropy.queued.extend(self.ship_sync.due_peer(&self.subscribers, &mut self.responses, cluster.state, ctx));
         if !self.initial_sync.is_complete() {
             self.continue_initial_sync(cluster, ctx);
             return;
@@ -133,6 +134,12 @@ impl Configs {
         }
         for peer in self.responses.expire(now, patience, &ctx.timers.links) {
             self.forward_in_place_of(peer, cluster, ctx);
+            // Across the link of a ship, only the ship asks again, and only its one peer.
+            let crosses_link =
+                !self.subscribers.is_on_this_side(peer) && (cluster.state.is_aboard(peer) || cluster.state.is_aboard(ctx.node));
+            if crosses_link && self.ship_sync.peer != Some(peer) {
+                self.responses.forget(peer);
+            }
         }
     }
 

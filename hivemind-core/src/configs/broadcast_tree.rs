@@ -135,7 +135,7 @@ impl Configs {
     /// Forwards the config of `member` in the tree of `root`, once. If not `is_full`, it only sends an advert.
     pub(super) fn forward(&mut self, member: NodeId, root: NodeId, is_full: bool, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let Some(version) = self.store.version(member).copied().filter(|_| self.store.hash_tree().includes(member)) else { return };
-        if !cluster.state.is_behind_nat(ctx.node) && self.broadcasts.mark_forwarded(member, version, root) {
+        if self.subscribers.is_on_this_side(ctx.node) && self.broadcasts.mark_forwarded(member, version, root) {
             self.forward_below(ctx.node, member, root, is_full, cluster, ctx);
         }
     }

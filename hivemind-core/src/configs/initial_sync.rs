@@ -90,7 +90,7 @@ impl Configs {
         let InitialSync::FromPeer { tried } = &self.initial_sync else { return };
         let exhausted = tried.len() >= MAX_SYNC_SOURCES;
         let open = |peer: &NodeId| !tried.contains(peer) && !self.is_unavailable(*peer, cluster);
-        let sources: Vec<NodeId> = self.subscribers.full_peers(ctx.node).into_iter().filter(open).collect();
+        let sources: Vec<NodeId> = self.subscribers.full_peers(ctx.node).into_iter().chain(self.ship_sync.peer).filter(open).collect();
         let own_roles = cluster.state.member(ctx.node).into_iter().flat_map(|member| &member.roles);
         let preferred_roles: BTreeSet<&SectionKind> = own_roles.flat_map(|role| &role.bootstraps_from).collect();
         let is_preferred = |peer: &NodeId| {
@@ -101,14 +101,20 @@ impl Configs {
         let sources = if preferred.is_empty() { others } else { preferred };
         match ctx.rng.sample(&sources, usize::from(!exhausted)).pop() {
             Some(source) => self.start_exchange(source, 0, cluster, ctx),
-            // Hosts and replicas only know the listed subscribers, and ignore others.
-            None if placement::is_listed(cluster.state, ctx.node) => {
-                let hosts: BTreeSet<NodeId> = self.store.hash_tree().hosts().filter(|&host| host != ctx.node).collect();
+            None if placement::is_listed(cluster.state, ctx.node) || self.is_site_alone(cluster, ctx) => {
+                let known = self.store.hash_tree().hosts().filter(placement::knows_subscriber(cluster.state, ctx.node));
+                let hosts: BTreeSet<NodeId> = known.filter(|&host| host != ctx.node).collect();
                 self.initial_sync = InitialSync::FromHosts(HostFetch { open: hosts, ..HostFetch::default() });
                 self.fetch_from_hosts(cluster, ctx);
             }
             None => self.initial_sync = InitialSync::FromPeer { tried: BTreeSet::new() },
         }
+    }
+
+    /// Whether this node has a site, and no peer in another one can supply configs. Those of its own site must then be enough.
+    fn is_site_alone(&self, cluster: &ClusterContext<'_>, ctx: &Context<'_>) -> bool {
+        let has_site = cluster.state.site_of(ctx.node).is_some();
+        has_site && self.subscribers.peers_ashore(ctx.node, cluster.state).iter().all(|peer| !cluster.reachable(*peer))
     }
 
     /// A peer did not answer, or is not complete. It is not tried again.
@@ -193,10 +199,8 @@ impl Configs {
 
     /// Asks again for a few missing configs, unless their hosts said that they have none.
     pub(super) fn fetch_missing_configs(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
-        if !placement::is_listed(cluster.state, ctx.node) {
-            return;
-        }
         let missing = self.store.hash_tree().missing_hosts().iter().copied().filter(|host| cluster.state.is_member(*host));
+        let missing = missing.filter(placement::knows_subscriber(cluster.state, ctx.node));
         let missing: Vec<NodeId> = missing.filter(|host| !self.hosts_without_config.contains(host)).collect();
         let own = ctx.node;
         for host in ctx.rng.sample(&missing, MISSING_PER_PERIOD) {

@@ -33,6 +33,10 @@ impl Configs {
                 self.broadcasts.acknowledged(sender, member);
                 if member == ctx.node {
                     self.handle_own_version_report(sender, version, ctx);
+                    let is_lost = cluster.state.is_aboard(member) && version.as_ref() < self.store.version(member);
+                    if is_lost && self.own_config.holders.remove(&sender) {
+                        self.check_holders(cluster, ctx);
+                    }
                 } else if version.is_some_and(|theirs| self.store.version(member).is_some_and(|mine| *mine < theirs)) {
                     self.fetch(sender, [member], cluster, ctx);
                 }
@@ -43,6 +47,7 @@ impl Configs {
                 let is_valid = buckets.is_empty() || buckets.len() == HASH_TREE_BUCKETS;
                 if is_valid {
                     self.handle_compare(sender, index, &buckets, cluster, ctx);
+                    self.ship_sync.record_comparison(sender, cluster.state, ctx);
                 }
                 is_valid
             }

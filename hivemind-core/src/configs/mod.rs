@@ -15,6 +15,7 @@ mod neighborhood_replicas;
 mod own_config;
 mod placement;
 mod publish;
+mod ship_sync;
 mod store;
 mod subscribers;
 #[cfg(test)]
@@ -34,6 +35,7 @@ use self::fetch_queue::FetchQueue;
 pub(crate) use self::hash_tree::HASH_TREE_BUCKETS;
 use self::initial_sync::InitialSync;
 use self::own_config::OwnConfig;
+use self::ship_sync::ShipSync;
 use self::store::{ConfigStore, InsertOutcome};
 use self::subscribers::Subscribers;
 use self::unresponsive_peers::UnresponsivePeers;
@@ -91,6 +93,7 @@ pub struct Configs {
     requested: BTreeMap<NodeId, BTreeSet<NodeId>>,
     broadcasts: BroadcastTrees,
     responses: UnresponsivePeers,
+    ship_sync: ShipSync,
     /// The members of this node's neighborhood.
     neighborhood: OrdSet<NodeId>,
     /// The hosts that were down at the last event.
@@ -107,7 +110,7 @@ pub struct Configs {
 pub struct ClusterContext<'a> {
     /// The result of all events so far.
     pub state: &'a ClusterState,
-    /// The neighbors that this node cannot reach.
+    /// The members that this node cannot reach.
     pub unreachable: &'a OrdSet<NodeId>,
 }
 
@@ -132,6 +135,7 @@ impl Configs {
             requested: BTreeMap::new(),
             broadcasts: BroadcastTrees::default(),
             responses: UnresponsivePeers::default(),
+            ship_sync: ShipSync::default(),
             neighborhood: OrdSet::new(),
             absent_hosts: OrdMap::new(),
             hosts_without_config: BTreeSet::new(),
@@ -187,6 +191,7 @@ impl Configs {
         self.handle_new_cluster_state(cluster, ctx);
         self.own_config.forget_holders();
         (self.anti_entropy, self.fetches, self.responses) = Default::default();
+        self.ship_sync = ShipSync::default();
         self.start_initial_sync(cluster, ctx);
         match &self.own_config.signed {
             Some(signed) if signed.config.node == ctx.node && self.own_config.is_durable => self.activate_own_config(cluster, ctx),
@@ -265,9 +270,9 @@ impl Configs {
             cluster.state.neighborhood_of(ctx.node).map(|(_, neighborhood)| neighborhood.members.clone()).unwrap_or_default();
     }
 
-    /// A neighbor became reachable or unreachable.
+    /// A member became reachable or unreachable.
     pub fn handle_reachability(&mut self, node: NodeId, reachable: bool, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
-        if self.subscribers.is_peer(node) {
+        if self.subscribers.is_peer(node) && self.subscribers.is_on_this_side(node) {
             if reachable && self.responses.mark_responsive(node) {
                 self.peer_returned(node, cluster, ctx);
             } else if !reachable && self.responses.mark_unresponsive(node) {
@@ -339,6 +344,13 @@ impl Configs {
                 }
             }
             Event::MemberUpdated { member, .. } => self.handle_member_update(member, cluster, ctx),
+            // A host of a ship tells its addresses after its join. A subscriber that is cut off does not count as a holder.
+            Event::AddressesChanged { node, .. } | Event::RestartOverdue { node } | Event::Restarted { node } => {
+                let may_hold = self.neighborhood.contains(node) || cluster.state.member(*node).is_some_and(|member| member.is_subscriber());
+                if may_hold && cluster.state.site_of(*node).is_some() && cluster.state.can_connect(ctx.node, *node) {
+                    self.check_holders(cluster, ctx);
+                }
+            }
             _ => {}
         }
     }
@@ -418,6 +430,7 @@ impl Configs {
                 }
                 if let Some(entry) = self.store.entry(member) {
                     self.config_changed(&entry, ctx);
+                    self.ship_sync.pass_on(&entry, cluster.state, ctx);
                 }
                 Ok(true)
             }

@@ -18,11 +18,25 @@ use crate::wire::host_config::{CONFIG_LIMIT, ConfigVersion, HeldConfig, HostConf
 /// The nodes that may hold the node's own config.
 #[derive(Debug, Default)]
 struct Holders {
-    /// Some of these must hold it.
-    subscribers: BTreeSet<NodeId>,
+    /// Subscribers that all nodes know.
+    listed: Candidates,
+    /// The subscribers of this node's site.
+    local: Candidates,
     /// Each of these must hold it.
     replicas: Vec<NodeId>,
 }
+
+/// Subscribers of which some must hold the node's own config.
+#[derive(Debug, Default)]
+struct Candidates {
+    nodes: BTreeSet<NodeId>,
+    wanted: usize,
+}
+
+/// A ship repeats its offers ashore this many times less often. Its link may be down for weeks.
+const SHIP_SLOWDOWN: u32 = 8;
+/// A ship asks this often whether its config is still held ashore. A subscriber that has lost it cannot connect to the ship.
+const SHIP_CHECK_INTERVAL: Duration = Duration::from_hours(1);
 
 /// The result of [`Configs::publish`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,7 +130,8 @@ impl Configs {
     fn send_offers(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let Some(signed) = self.own_config.signed.clone().filter(|signed| signed.config.node == ctx.node) else { return };
         let holders = self.holders(cluster, ctx);
-        let mut recipients = self.choose_subscribers(&holders.subscribers, cluster, ctx);
+        let mut recipients = self.choose_subscribers(&holders.listed, cluster, ctx);
+        recipients.extend(self.choose_subscribers(&holders.local, cluster, ctx));
         recipients.extend(holders.replicas.into_iter().filter(|&node| !self.own_config.is_offered_to(node)));
         for recipient in recipients {
             self.own_config.pending_offers.insert(recipient, ctx.now.time);
@@ -125,18 +140,20 @@ impl Configs {
         }
     }
 
-    /// Chooses as many subscribers as are missing. Holders of an earlier version come first, and nodes that did not
+    /// Chooses as many subscribers as are missing. The home voter and holders of an earlier version come first, and nodes that did not
     /// answer come last.
-    fn choose_subscribers(&self, subscribers: &BTreeSet<NodeId>, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) -> BTreeSet<NodeId> {
-        let offered = subscribers.iter().filter(|&&node| self.own_config.is_offered_to(node)).count();
-        let mut wanted = ctx.settings.configs.offer_subscribers.saturating_sub(offered);
+    fn choose_subscribers(&self, subscribers: &Candidates, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) -> BTreeSet<NodeId> {
+        let offered = subscribers.nodes.iter().filter(|&&node| self.own_config.is_offered_to(node)).count();
+        let mut wanted = subscribers.wanted.saturating_sub(offered);
         let mut chosen = BTreeSet::new();
         let is_candidate = |node: &NodeId| !self.own_config.is_offered_to(*node) && cluster.reachable(*node);
-        let candidates = subscribers.iter().copied().filter(is_candidate);
-        let (former, others): (Vec<NodeId>, Vec<NodeId>) = candidates.partition(|node| self.own_config.former_holders.contains(node));
+        let candidates = subscribers.nodes.iter().copied().filter(is_candidate);
+        let (home, others): (Vec<NodeId>, Vec<NodeId>) = candidates.partition(|node| ctx.timers.links.home_voter == Some(*node));
+        let (former, others): (Vec<NodeId>, Vec<NodeId>) =
+            others.into_iter().partition(|node| self.own_config.former_holders.contains(node));
         let (failed, others): (Vec<NodeId>, Vec<NodeId>) =
             others.into_iter().partition(|node| self.own_config.failed_offers.contains(node));
-        for group in [former, others, failed] {
+        for group in [home, former, others, failed] {
             let next = ctx.rng.sample(&group, wanted);
             wanted -= next.len();
             chosen.extend(next);
@@ -151,9 +168,16 @@ impl Configs {
         }
         let retry = ctx.settings.configs.offer_retry;
         self.own_config.expire_offers(ctx.now.time, retry, &ctx.timers.links);
+        let is_aboard = cluster.state.is_aboard(ctx.node);
         if self.lacks_holders(cluster, ctx) {
             self.send_offers(cluster, ctx);
-            ctx.set_timer(retry, Timer::Offer { round });
+            let is_slow = is_aboard && !self.is_short_of(&self.holders(cluster, ctx).local);
+            ctx.set_timer(if is_slow { retry * SHIP_SLOWDOWN } else { retry }, Timer::Offer { round });
+        } else if is_aboard {
+            for holder in self.holders(cluster, ctx).listed.nodes.intersection(&self.own_config.holders) {
+                ctx.send(*holder, Channel::Ordered, Message::Configs(ConfigsMessage::SeqRequest));
+            }
+            ctx.set_timer(SHIP_CHECK_INTERVAL, Timer::Offer { round });
         }
     }
 
@@ -168,9 +192,13 @@ impl Configs {
     /// depend on this node when they return.
     fn lacks_holders(&self, cluster: &ClusterContext<'_>, ctx: &Context<'_>) -> bool {
         let possible = self.holders(cluster, ctx);
-        let holding = possible.subscribers.iter().filter(|node| self.own_config.holders.contains(node)).count();
-        holding < ctx.settings.configs.offer_subscribers.min(possible.subscribers.len())
+        self.is_short_of(&possible.listed)
+            || self.is_short_of(&possible.local)
             || possible.replicas.iter().any(|node| !self.own_config.holders.contains(node))
+    }
+
+    fn is_short_of(&self, subscribers: &Candidates) -> bool {
+        subscribers.nodes.intersection(&self.own_config.holders).count() < subscribers.wanted.min(subscribers.nodes.len())
     }
 
     /// The nodes that may hold the node's own config.
@@ -179,8 +207,20 @@ impl Configs {
         let neighborhood = cluster.state.neighborhood_of(ctx.node);
         let order = neighborhood.map(|neighborhood| placement::replica_order(cluster.state, neighborhood, ctx.node)).unwrap_or_default();
         let reachable = order.into_iter().filter(|&node| cluster.reachable(node));
+        let wanted = ctx.settings.configs.offer_subscribers;
+        let mut listed = Candidates { nodes: placement::listed_subscribers(cluster.state, own), wanted };
+        if own.site().is_some() {
+            // The listed subscribers may all be in a site that is cut off. Each node knows the voters too.
+            let voters = cluster.state.voters().filter(|voter| *voter != ctx.node);
+            listed.nodes.extend(voters.filter(|voter| cluster.state.member(*voter).is_some_and(|voter| voter.subscribes_to(own))));
+        }
+        listed.nodes.retain(|node| !cluster.state.is_cut_off(*node));
+        if own.is_aboard() {
+            listed.wanted = 1;
+        }
         Holders {
-            subscribers: placement::listed_subscribers(cluster.state, own),
+            listed,
+            local: Candidates { nodes: placement::local_subscribers(cluster.state, own), wanted },
             replicas: reachable.take(ctx.settings.configs.offer_neighbors).collect(),
         }
     }
@@ -189,7 +229,8 @@ impl Configs {
     /// back, the next version must be above it.
     pub(crate) fn request_own_version(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let holders = self.holders(cluster, ctx);
-        let reachable: Vec<NodeId> = holders.subscribers.into_iter().filter(|&node| cluster.reachable(node)).collect();
+        let reachable: Vec<NodeId> =
+            holders.listed.nodes.union(&holders.local.nodes).copied().filter(|&node| cluster.reachable(node)).collect();
         // Those with an offer need no further connection.
         let mut subscribers = ctx.rng.sample(&reachable, reachable.len());
         subscribers.sort_by_key(|node| !self.own_config.is_offered_to(*node));

@@ -12,6 +12,7 @@ use crate::injected_bug::InjectedBug;
 use crate::settings::Settings;
 use crate::time::{Time, Timestamp};
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::event::LeaveReason;
 use crate::wire::timing::Timing;
 
 /// A longer time between two updates is a pause of the leader.
@@ -75,6 +76,19 @@ impl Downtimes {
             let may_forget = is_due && state.admission.released_host(&key, &state.cluster_state, now).is_some();
             may_forget.then_some(ControlOperation::ForgetHost { key, absence })
         })
+    }
+
+    /// The operation that removes a member that is cut off and is not expected back: an ephemeral host after the time that its token names, or
+    /// a voter that a recovery has given up.
+    pub(super) fn due_removal(&self, replicated: &ReplicatedState) -> Option<ControlOperation> {
+        let state = &replicated.cluster_state;
+        let has_expired = |node: NodeId| {
+            let forget_after = state.member(node).and_then(|member| replicated.admission.ephemeral.hosts.get(&member.key));
+            forget_after.is_some_and(|limit| self.has_reached(node, *limit))
+        };
+        let is_given_up = |node: NodeId| state.is_lost_voter(node) && state.regions().values().all(|region| !region.has_member(node));
+        let node = state.failed().find(|&node| state.is_cut_off(node) && (has_expired(node) || is_given_up(node)))?;
+        Some(ControlOperation::Leave { node, reason: LeaveReason::Failed { reporters: Vec::new() } })
     }
 
     fn has_reached(&self, node: NodeId, limit: Duration) -> bool {

@@ -25,7 +25,10 @@
 //! report it. The voters alone then decide, although they may be the isolated ones. Their reports must last for a whole
 //! `failure_report_window`, and more than half of the other neighborhoods must be alive. An isolated voter loses
 //! contact with all neighborhoods within that time. If there is only one neighborhood, the remaining members decide,
-//! and the rate of removals is limited.
+//! and the rate of removals is limited. Only the neighborhoods of the same site count here.
+//!
+//! # Sites
+//! A member with a site fails only if a host of that site is among the reporters. Other sites cannot tell its failure from that of a link.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -33,14 +36,15 @@ use std::time::Duration;
 use super::ControlGroup;
 use super::state::ReplicatedState;
 use super::state::leave::MAX_REPORTERS;
-use crate::cluster_state::ClusterState;
+use crate::cluster_state::{ClusterState, Neighborhood};
 use crate::context::Context;
-use crate::ids::{NeighborhoodId, NodeId, ProposalId};
+use crate::ids::{NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::message::FailureReport;
 use crate::settings::ControlSettings;
 use crate::time::{Time, Timestamp};
 use crate::wire::command::Outcome;
+use crate::wire::feature::SITES;
 
 /// The maximum number of members that the leader probes in one review.
 const MAX_PROBE_REQUESTS: usize = 32;
@@ -130,7 +134,8 @@ impl Liveness<'_> {
     fn is_alive(&self, node: NodeId) -> bool {
         let is_reported = self.failure_reports.reports.get(&node).is_some_and(|reports| reports.values().any(|report| report.failed));
         let is_silent = is_reported && !self.sends_messages(node);
-        !is_silent && !self.view.state.cluster_state.is_restarting(node, self.view.time)
+        let state = &self.view.state.cluster_state;
+        !is_silent && !state.is_restarting(node, self.view.time) && !state.is_cut_off(node)
     }
 
     /// Whether the leader recently received messages from a node.
@@ -138,14 +143,11 @@ impl Liveness<'_> {
         self.view.reachable.contains(&node) || self.recent_reporters.contains(&node) || self.failure_reports.last_frames.contains_key(&node)
     }
 
-    /// Whether more than half of the other neighborhoods have a member that is alive. Voters do not count.
-    fn most_others_alive(&self, of: NeighborhoodId) -> bool {
-        let cluster_state = &self.view.state.cluster_state;
-        let others: Vec<bool> = (cluster_state.neighborhoods().iter())
-            .filter(|(id, _)| **id != of)
-            .map(|(_, neighborhood)| neighborhood.members.iter().any(|node| !cluster_state.is_voter(*node) && self.is_alive(*node)))
-            .collect();
-        others.is_empty() || others.iter().filter(|is_alive| **is_alive).count() * 2 > others.len()
+    /// Whether more than half of these neighborhoods have a member that is alive. Voters do not count.
+    fn are_most_alive(&self, neighborhoods: &[&Neighborhood]) -> bool {
+        let state = &self.view.state.cluster_state;
+        let alive = neighborhoods.iter().filter(|one| one.members.iter().any(|node| !state.is_voter(*node) && self.is_alive(*node)));
+        alive.count() * 2 > neighborhoods.len()
     }
 }
 
@@ -305,8 +307,14 @@ impl FailureReports {
     /// Then it removes no member.
     fn is_cut_off(&self, view: &LeaderView<'_>) -> bool {
         let cluster_state = &view.state.cluster_state;
-        let hosts = cluster_state.members().len() - cluster_state.raft_members().len();
-        hosts * 2 > cluster_state.members().len() && view.now.since(self.last_host_frame) > HOST_SILENCE
+        if view.now.since(self.last_host_frame) <= HOST_SILENCE {
+            return false;
+        }
+        // Hosts of other sites seldom send to the leader.
+        let site = cluster_state.site_of(view.leader);
+        let local = || cluster_state.members().values().filter(|member| member.site() == site);
+        let hosts = local().filter(|member| !cluster_state.raft_members().contains_key(&member.node)).count();
+        hosts * 2 > local().count()
     }
 
     fn liveness<'a>(&'a self, view: &'a LeaderView<'a>) -> Liveness<'a> {
@@ -331,9 +339,16 @@ impl FailureReports {
             .map(|(&node, &report)| (node, report))
             .collect();
         let lasting = counted.iter().filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window).count();
-        let has_too_few_reporters = view.state.cluster_state.neighborhoods().len() > 1 && needed < settings.failure_reporters;
-        let is_enough =
-            if has_too_few_reporters { lasting >= needed && liveness.most_others_alive(neighborhood) } else { counted.len() >= needed };
+        let site = state.site_of(suspect).filter(|_| state.has_feature(SITES));
+        if site.is_some() && counted.iter().all(|(node, _)| state.site_of(*node) != site) {
+            return None;
+        }
+        let mut others: Vec<&Neighborhood> = Vec::new();
+        if needed < settings.failure_reporters {
+            let all = state.neighborhoods().iter().filter(|(id, _)| **id != neighborhood).map(|(_, other)| other);
+            others.extend(all.filter(|other| state.site_of_neighborhood(other) == site));
+        }
+        let is_enough = if others.is_empty() { counted.len() >= needed } else { lasting >= needed && liveness.are_most_alive(&others) };
         is_enough.then(|| FailedMember { suspect, reporters: counted.iter().map(|(node, _)| *node).take(MAX_REPORTERS).collect() })
     }
 

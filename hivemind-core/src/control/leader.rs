@@ -267,9 +267,10 @@ impl Leader {
         let review = self.failure_reports.review(group, ctx);
         send_probe_requests(review.probe_requests, group, outputs, ctx);
         self.yield_if_always_late(group, ctx);
-        let failed: BTreeSet<NodeId> = review.failed.iter().map(|member| member.suspect).collect();
+        let mut failed: BTreeSet<NodeId> = review.failed.iter().map(|member| member.suspect).collect();
         if let Some(state) = group.state() {
             let suspects = self.failure_reports.suspects(state);
+            failed.extend(state.cluster_state.failed().filter(|node| state.cluster_state.is_cut_off(*node)));
             self.downtimes.update(state, &suspects, ctx.now.time);
             self.uptimes.update(&state.cluster_state, &suspects, ctx.now.time);
         }

@@ -16,6 +16,7 @@ pub(super) struct Maintenance {
     expired_credential: Option<ProposalId>,
     released_ties: Option<ProposalId>,
     forgotten_host: Option<ProposalId>,
+    removed_host: Option<ProposalId>,
 }
 
 impl Maintenance {
@@ -32,6 +33,7 @@ impl Maintenance {
             (&mut self.expired_credential, expire_credential(group, ctx)),
             (&mut self.released_ties, group.state().and_then(|state| downtimes.due_release(&state.cluster_state, ctx.settings))),
             (&mut self.forgotten_host, group.state().and_then(|state| downtimes.due_forgetting(state, ctx.settings, group.log_time(ctx)))),
+            (&mut self.removed_host, group.state().and_then(|state| downtimes.due_removal(state))),
         ];
         let mut due = Vec::new();
         for (proposed, command) in tasks {

@@ -6,6 +6,7 @@ use crate::context::Context;
 use crate::ids::NodeId;
 use crate::wire::command::{AllowedProposers, Proposal, Refusal};
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::site::Location;
 
 /// Why the leader refuses a proposal, if it does.
 pub(super) fn refusal(proposal: &Proposal<ControlOperation>, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
@@ -22,11 +23,24 @@ pub(super) fn refusal(proposal: &Proposal<ControlOperation>, group: &ControlGrou
     };
     validate(command, ctx)
         .err()
+        .or_else(|| location_refusal(command))
         .or_else(|| group.state()?.cluster_state.require_feature(command.required_feature()).err())
         .or_else(|| admission_refusal(command, group, ctx))
         .or_else(|| size_refusal(command, group, ctx))
         .or_else(|| (!is_allowed).then_some(Refusal::NotAVoter))
         .or_else(|| hold_refusal(command, group, ctx))
+}
+
+/// Refuses a misuse of the names that declare a site. Older voters do not know them, so only the leader checks this.
+fn location_refusal(command: &ControlOperation) -> Option<Refusal> {
+    let is_valid = match command {
+        ControlOperation::Join(join) => Location::is_well_formed(&join.request.features),
+        ControlOperation::UpdateMember { features, .. } => Location::is_well_formed(features),
+        ControlOperation::EnableFeature { feature } => !feature.declares_location(),
+        _ => true,
+    };
+    (!is_valid)
+        .then(|| Refusal::Invalid { reason: "the name of a feature is reserved for sites; choose one that starts with a letter".into() })
 }
 
 /// Checks a hold on a feature, or the enabling of one. Older voters apply both commands without this rule, so only the leader checks it.

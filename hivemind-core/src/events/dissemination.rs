@@ -22,9 +22,9 @@ use crate::timers::Timer;
 /// The peers with which a node exchanges events.
 #[derive(Clone, Debug, Default)]
 pub struct GossipPeers {
-    /// The other members of the node's neighborhood that are not behind NAT, sorted by id.
+    /// The other members of the node's neighborhood to which it can connect, sorted by id.
     pub neighbors: Vec<NodeId>,
-    /// The neighbors behind NAT, sorted by id. Empty if this node is behind NAT itself.
+    /// The neighbors behind NAT without addresses, sorted by id. Empty if this node is one of them.
     pub behind_nat: Vec<NodeId>,
     /// Members of other neighborhoods with which this node stays in contact.
     pub remote: Vec<NodeId>,
@@ -166,7 +166,7 @@ fn sample_neighborhoods(cluster_state: &ClusterState, peers: &GossipPeers, ctx: 
         let remote: Vec<NodeId> = peers.remote.iter().copied().filter(|&node| peers.is_reachable(node)).collect();
         return ctx.rng.sample(&remote, fanout);
     }
-    let others: Vec<_> = neighborhoods.values().filter(|other| !other.members.contains(&ctx.node) && !other.members.is_empty()).collect();
+    let others: Vec<_> = cluster_state.other_neighborhoods_ashore(ctx.node).map(|(_, other)| other).collect();
     ctx.rng
         .sample(&others, fanout)
         .into_iter()

@@ -124,6 +124,7 @@ use crate::rng::Rng;
 use crate::role::{InstalledRoles, RoleSpec, RoleStatus};
 use crate::runs::Runs;
 use crate::settings::Settings;
+use crate::sites::Sites;
 use crate::storage::Identity;
 use crate::time::{Now, Time};
 use crate::timers::{Timer, Timers};
@@ -152,6 +153,7 @@ pub struct Machine {
 
     admission: Admission,
     membership: Membership,
+    sites: Sites,
     /// Runs on voters and learners only.
     control: Option<Box<ControlPlane>>,
     /// All other Raft groups.
@@ -218,6 +220,7 @@ impl Machine {
                 let node = member_with_key(&peer);
                 if let Some(node) = node {
                     self.membership.handle_disconnected(node, &mut context!(self));
+                    self.sites.handle_disconnected(node);
                     self.groups.abandon_watches(node);
                 }
                 if let Some((control, node)) = self.control.as_mut().zip(node) {
@@ -461,6 +464,10 @@ impl Machine {
                     log.handle_timer(timer, &peers, &mut context!(self));
                 }
             }
+            Timer::Admission { .. } if self.admission.may_continue_alone(&own_membership!(self), &context!(self)) => {
+                self.condition_monitor.is_from_disk = true;
+                self.become_member();
+            }
             Timer::Admission { attempt } => {
                 self.admission.send_request(attempt, &own_membership!(self), &mut context!(self));
                 self.check_problems();
@@ -501,7 +508,7 @@ fn node_id(phase: Phase, identity: Option<&Identity>) -> NodeId {
 
 /// The part of the machine that configs may read. Not a method, so that the caller can borrow other fields.
 fn cluster_context<'a>(log: &'a EventLog, membership: &'a Membership) -> ClusterContext<'a> {
-    ClusterContext { state: log.cluster_state(), unreachable: membership.unreachable() }
+    ClusterContext { state: log.cluster_state(), unreachable: membership.out_of_reach() }
 }
 
 /// The last known position. If the cache was lost, only its epoch is known.

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 
 use crate::configs::{ClusterContext, Configs};
 use crate::ids::NodeId;
-#[cfg(feature = "injected-bugs")]
 use crate::injected_bug::InjectedBug;
 use crate::settings::Settings;
 use crate::view::{Condition, View, ViewChanges};
+use crate::wire::site::SiteName;
 
 #[derive(Default)]
 pub(super) struct ViewBuilder {
@@ -18,6 +19,8 @@ pub(super) struct ViewBuilder {
     pub(super) changed: ViewChanges,
     /// What programs have registered for other hosts.
     registered: OrdMap<NodeId, Bytes>,
+    nearest_sites: Arc<[Option<SiteName>]>,
+    home_voters: OrdMap<NodeId, NodeId>,
     current: Option<Arc<View>>,
 }
 
@@ -36,6 +39,19 @@ impl ViewBuilder {
             };
             self.changed.configs.insert(node);
         }
+    }
+
+    pub(super) fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
+        self.changed.everything |= self.nearest_sites != sites;
+        self.nearest_sites = sites;
+    }
+
+    pub(super) fn set_home_voters(&mut self, voters: OrdMap<NodeId, NodeId>) {
+        for change in self.home_voters.diff(&voters) {
+            let (DiffItem::Add(&host, _) | DiffItem::Update { new: (&host, _), .. } | DiffItem::Remove(&host, _)) = change;
+            self.changed.reachability.insert(host);
+        }
+        self.home_voters = voters;
     }
 
     /// Replaces the current view. Returns the new one, and what has changed.
@@ -58,10 +74,13 @@ impl ViewBuilder {
         };
         let mut last_configs = configs.of_absent_hosts().clone();
         // Clients must not get the addresses of a failed voter, although it stays a member.
-        for failed in cluster.state.failed() {
+        let hides_own_site = settings.has_bug(InjectedBug::CutOffSiteHidesItself);
+        for failed in cluster.state.failed().filter(|member| hides_own_site || cluster.state.has_failed_for(*member, node)) {
             last_configs.extend(view.configs.remove_with_key(&failed));
         }
         view.set_last_configs(last_configs);
+        view.set_nearest_sites(Arc::clone(&self.nearest_sites));
+        view.set_home_voters(self.home_voters.clone());
         corrupt_view(settings, &mut view, &mut changed);
         let view = Arc::new(view);
         self.current = Some(Arc::clone(&view));

@@ -78,7 +78,7 @@ impl FailureReporter {
 }
 
 /// All members to report. If they do not fit in one frame, failed members come first.
-fn current_report<'a>(probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>, ctx: &Context<'_>) -> FailureReport {
+pub(super) fn current_report<'a>(probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>, ctx: &Context<'_>) -> FailureReport {
     let to_report = probes.filter(|(_, probe)| probe.should_report(&ctx.settings.membership));
     let (failed, suspected): (Vec<_>, Vec<_>) = to_report.partition(|(_, probe)| probe.state() == ProbeState::Failed);
     let failed: Vec<NodeId> = failed.into_iter().map(|(&node, _)| node).take(MAX_REPORTED_MEMBERS).collect();

@@ -11,7 +11,7 @@
 //! pings, so a crash during a split is found and reported without delay.
 //!
 //! A node also keeps connections to a few members of other neighborhoods ([`peer_sampling`]), and voters watch for
-//! neighborhoods that fail as a whole ([`neighborhood_monitor`]). Members behind NAT are not in SWIM: they send keepalives ([`nat_keepalives`]).
+//! neighborhoods that fail as a whole ([`neighborhood_monitor`]). Members behind NAT without a site are not in SWIM: they send keepalives ([`nat_keepalives`]).
 
 mod direct_probe;
 mod failure_reporter;
@@ -84,7 +84,7 @@ pub struct Membership {
     peer_sampling: PeerSampling,
     neighborhood_monitor: NeighborhoodMonitor,
     nat_keepalives: NatKeepalives,
-    /// The members of the neighborhood that are behind NAT. This node may be one of them.
+    /// The members of the neighborhood that are behind NAT and have no addresses. This node may be one of them.
     behind_nat: BTreeSet<NodeId>,
     /// The current round of the timers of `peer_sampling` and `neighborhood_monitor`. Timers of earlier rounds do nothing.
     periodic_timer_round: u64,
@@ -95,6 +95,10 @@ pub struct Membership {
     failure_reporter: FailureReporter,
     /// The members of `probes` that failed.
     unreachable: OrdSet<NodeId>,
+    /// The members that are out of reach according to other members, or because their whole site is.
+    hidden: OrdSet<NodeId>,
+    /// Both sets together.
+    out_of_reach: OrdSet<NodeId>,
     voters: Vec<NodeId>,
     outputs: VecDeque<Output>,
 }
@@ -159,6 +163,8 @@ impl Membership {
             next_instance: self.next_instance,
             probe_timer_round: self.probe_timer_round,
             periodic_timer_round: self.periodic_timer_round,
+            hidden: self.hidden.clone(),
+            out_of_reach: self.hidden.clone(),
             ..Membership::default()
         };
     }
@@ -176,6 +182,8 @@ impl Membership {
     pub fn member_left(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         self.probes.remove(&node);
         self.unreachable.remove(&node);
+        self.hidden.remove(&node);
+        self.out_of_reach.remove(&node);
         self.peer_sampling.forget(node);
         self.neighborhood_monitor.forget(node);
         self.retired_instances.iter_mut().for_each(|retired| retired.remove_peer(node));
@@ -202,12 +210,12 @@ impl Membership {
         self.voters = voters;
     }
 
-    /// Sets the members of the neighborhood that are behind NAT.
+    /// Sets the members of the neighborhood that are behind NAT and have no addresses.
     pub fn set_behind_nat(&mut self, nodes: BTreeSet<NodeId>) {
         self.behind_nat = nodes;
     }
 
-    /// The members of the neighborhood that are behind NAT. This node may be one of them.
+    /// The members of the neighborhood that are behind NAT and have no addresses. This node may be one of them.
     pub fn behind_nat(&self) -> &BTreeSet<NodeId> {
         &self.behind_nat
     }
@@ -266,7 +274,11 @@ impl Membership {
                 self.peer_sampling.handle_sample(sender, members, reply_wanted, cluster_state, ctx)?;
             }
             message::MembershipMessage::NeighborhoodKeepalive { neighborhood } => {
-                self.neighborhood_monitor.handle_keepalive(sender, neighborhood, cluster_state, ctx.now.time)
+                self.neighborhood_monitor.handle_keepalive(sender, neighborhood, cluster_state, ctx.now.time);
+                // A small site has too few remote peers to get the leader heartbeat from them in time.
+                if cluster_state.site_of(sender) != cluster_state.site_of(ctx.node) {
+                    ctx.send(sender, Channel::Datagram, Message::Events(message::EventsMessage::Announce));
+                }
             }
         }
         Ok(())
@@ -419,6 +431,24 @@ impl Membership {
         &self.unreachable
     }
 
+    /// These, and the members that this node knows to be out of reach without a probe of its own.
+    pub(crate) fn out_of_reach(&self) -> &OrdSet<NodeId> {
+        &self.out_of_reach
+    }
+
+    /// Replaces the members that are out of reach without a probe of this node.
+    pub(crate) fn set_hidden(&mut self, hidden: &OrdSet<NodeId>) {
+        if self.hidden != *hidden {
+            let former = std::mem::replace(&mut self.hidden, hidden.clone());
+            former.symmetric_difference(hidden.clone()).into_iter().for_each(|node| self.update_reach(node));
+        }
+    }
+
+    /// The members that do not answer the probes of this node.
+    pub(crate) fn verdicts(&self, ctx: &Context<'_>) -> FailureReport {
+        failure_reporter::current_report(self.probes.iter().filter(|(node, _)| self.is_neighbor(**node)), ctx)
+    }
+
     /// The next thing that the machine must do. Call this after every method that takes a context, until it returns `None`.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
@@ -513,7 +543,7 @@ impl Membership {
 
     fn send_failure_report(&mut self, round: u64, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
         // If a member behind NAT gets no answer, its own connection is the most probable cause.
-        let is_reporter = !self.behind_nat.contains(&ctx.node);
+        let is_reporter = !self.behind_nat.contains(&ctx.node) && !cluster_state.is_aboard(ctx.node);
         let Some(report) = self.failure_reporter.handle_timer(round, self.probes.iter().filter(|_| is_reporter), cluster_state, ctx) else {
             return;
         };
@@ -532,6 +562,14 @@ impl Membership {
         } else {
             self.unreachable.insert(node);
         }
-        self.outputs.push_back(Output::Reachability { node, reachable });
+        self.update_reach(node);
+    }
+
+    fn update_reach(&mut self, node: NodeId) {
+        let reachable = !self.unreachable.contains(&node) && !self.hidden.contains(&node);
+        let has_changed = if reachable { self.out_of_reach.remove(&node).is_some() } else { self.out_of_reach.insert(node).is_none() };
+        if has_changed {
+            self.outputs.push_back(Output::Reachability { node, reachable });
+        }
     }
 }

@@ -6,6 +6,8 @@
 //!
 //! It takes no part in SWIM, and sends no failure reports. Only the voters judge it: if one misses three keepalives, it probes the member.
 //! This leaves time to connect again after a change of the mapping, or after a restart of the voter.
+//!
+//! All this applies to members without a site. A host of a ship has one connection instead (`sites/uplink.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +34,7 @@ impl NatKeepalives {
     /// Determines the nodes to which the member `own` stays connected. Returns the new ones.
     pub(super) fn update_recipients(&mut self, own: NodeId, state: &ClusterState) -> Vec<NodeId> {
         let former = std::mem::take(&mut self.recipients);
-        if let Some(member) = state.member(own).filter(|member| member.is_behind_nat()) {
+        if let Some(member) = state.member(own).filter(|member| member.is_behind_nat() && !member.is_aboard()) {
             let neighbors = state.neighborhood_of(own).into_iter().flat_map(|(_, neighborhood)| &neighborhood.members);
             let subscribers = member.roles.iter().flat_map(|role| &role.publishes).flat_map(|kind| state.listed_subscribers(kind));
             let all = state.raft_members().keys().chain(neighbors).copied().chain(subscribers);
@@ -51,7 +53,7 @@ impl NatKeepalives {
     pub(super) fn silent_members(&mut self, state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
         let (former, now) = (std::mem::take(&mut self.last_frames), ctx.now.time);
         if state.is_voter(ctx.node) {
-            let behind_nat = state.members().values().filter(|member| member.is_behind_nat());
+            let behind_nat = state.members().values().filter(|member| member.is_behind_nat() && !member.is_aboard());
             self.last_frames = behind_nat.map(|member| (member.node, former.get(&member.node).copied().unwrap_or(now))).collect();
         }
         let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;

@@ -4,6 +4,8 @@
 //! of each neighborhood, chosen by rendezvous hashing, send a keepalive to one voter each. If a voter misses three of them,
 //! it pings the members of that neighborhood itself, a limited number at a time. One answer ends this, because a live
 //! member reports its neighbors itself. Members behind NAT report nothing, so they do not count here.
+//!
+//! A neighborhood with a site sends keepalives to all voters, and is never probed. If it is silent, it is cut off (`sites/contacts.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -97,7 +99,8 @@ impl NeighborhoodMonitor {
         let mut probes = Vec::new();
         for (&id, neighborhood) in cluster_state.neighborhoods() {
             let is_watched_here = || rank(key(id), voters.iter().copied()).iter().take(DELEGATES).any(|&voter| voter == ctx.node);
-            if neighborhood.members.is_empty() || neighborhood.members.contains(&ctx.node) || !is_watched_here() {
+            let has_site = cluster_state.site_of_neighborhood(neighborhood).is_some();
+            if has_site || neighborhood.members.is_empty() || neighborhood.members.contains(&ctx.node) || !is_watched_here() {
                 self.last_contact.remove(&id);
                 continue;
             }
@@ -142,11 +145,12 @@ fn send_keepalives(unreachable: impl Fn(NodeId) -> bool, voters: &[NodeId], clus
     let reachable = neighborhood.members.iter().copied().filter(|&node| node == ctx.node || !unreachable(node));
     let delegates: Vec<NodeId> =
         rank(key(id), reachable.filter(|&node| !cluster_state.is_behind_nat(node))).into_iter().take(DELEGATES).collect();
-    let watching = rank(key(id), voters.iter().copied()).into_iter().take(DELEGATES);
+    let count = if cluster_state.site_of(ctx.node).is_some() { voters.len() } else { DELEGATES };
+    let watching = rank(key(id), voters.iter().copied()).into_iter().take(count);
     let recipients: BTreeSet<NodeId> = watching
         .enumerate()
-        // If there is only one delegate, it sends to both voters.
-        .filter(|(position, _)| delegates.get(*position).or(delegates.first()) == Some(&ctx.node))
+        // If there is only one delegate, it sends to all of them.
+        .filter(|(position, _)| delegates.get(*position % DELEGATES).or(delegates.first()) == Some(&ctx.node))
         .map(|(_, voter)| voter)
         .filter(|&voter| voter != ctx.node)
         .collect();

@@ -287,9 +287,7 @@ fn hint_for(cluster_state: &ClusterState, node: NodeId, neighborhood: Neighborho
 
 /// One random member of each of `count` random neighborhoods other than this node's own. Needs the full cluster state.
 fn random_remote_members(cluster_state: &ClusterState, count: usize, ctx: &mut Context<'_>) -> Vec<PeerHint> {
-    let neighborhoods = cluster_state.neighborhoods().iter();
-    let others: Vec<NeighborhoodId> =
-        neighborhoods.filter(|(_, neighborhood)| !neighborhood.members.contains(&ctx.node)).map(|(&id, _)| id).collect();
+    let others: Vec<NeighborhoodId> = cluster_state.other_neighborhoods_ashore(ctx.node).map(|(id, _)| id).collect();
     let mut found = Vec::new();
     for id in ctx.rng.sample(&others, count) {
         let members = &cluster_state.neighborhoods()[&id].members;

@@ -42,6 +42,8 @@ mod repeated_writes;
 mod restart_announcement;
 mod script_output;
 mod scripts;
+mod ships;
+mod sites;
 mod timing;
 mod unknown_data;
 mod voter_survey;

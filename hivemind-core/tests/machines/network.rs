@@ -25,6 +25,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::Event;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::Recovery;
+use hivemind_core::wire::site::{Location, SiteName};
 
 pub(crate) use hivemind_types::testing::fixture::{FakeKeys, kind, role as spec};
 
@@ -36,6 +37,8 @@ pub(crate) const TAG: u64 = 0x7A6;
 const LATENCY: Duration = Duration::from_millis(1);
 /// A NAT forgets a mapping after this time without a frame from the inside.
 const NAT_TIMEOUT: Duration = Duration::from_secs(20);
+/// The same for the NAT of a ship.
+const SHIP_NAT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) const SYNC: Duration = Duration::from_micros(500);
 
 pub(crate) fn keys_of(name: &str) -> FakeKeys {
@@ -158,6 +161,7 @@ pub(crate) struct TestNode {
     is_isolated: bool,
     /// If the node is behind NAT: when it last sent a frame to each node.
     nat_mappings: Option<BTreeMap<String, Time>>,
+    site: Option<SiteName>,
 }
 
 /// A frame with its sender and recipient. [`Network::replay`] delivers it again.
@@ -248,6 +252,29 @@ impl Network {
         self.boot(name, None);
     }
 
+    /// Adds a node with a site. Without `via`, it is the first one of the cluster.
+    pub(crate) fn start_in_site(&mut self, name: &str, node_kind: NodeKind, via: &[&str], site: &str, is_behind_nat: bool) {
+        self.add(name, node_kind, via);
+        self.set_behind_nat(name, is_behind_nat);
+        self.set_site(name, Some(site));
+        self.boot(name, via.is_empty().then_some(ClusterBootstrap { cluster: CLUSTER, tag: TAG }));
+    }
+
+    /// Moves a node to a site. Its settings change at its next start.
+    pub(crate) fn set_site(&mut self, name: &str, site: Option<&str>) {
+        self.node_mut(name).site = site.map(|site| SiteName::new(site).expect("the sites in tests are valid"));
+    }
+
+    /// Cuts or repairs all links between the nodes of a site and the others.
+    pub(crate) fn cut_site(&mut self, site: &str, is_cut: bool) {
+        let is_inside = |name: &String| self.nodes[name].site.as_ref().is_some_and(|own| own.as_str() == site);
+        let (inside, outside): (Vec<String>, Vec<String>) = self.nodes.keys().cloned().partition(is_inside);
+        for (one, other) in inside.iter().flat_map(|one| outside.iter().map(move |other| (one, other))) {
+            self.cut_link(one, other, is_cut);
+            self.cut_link(other, one, is_cut);
+        }
+    }
+
     /// Moves a node behind NAT, or back. Its settings change at its next start.
     pub(crate) fn set_behind_nat(&mut self, name: &str, is_behind_nat: bool) {
         self.node_mut(name).nat_mappings = is_behind_nat.then(BTreeMap::new);
@@ -262,7 +289,12 @@ impl Network {
 
     /// Whether no NAT drops a frame between these nodes.
     pub(crate) fn passes_nat(&self, from: &str, to: &str) -> bool {
-        let is_open = |mappings: &BTreeMap<String, Time>| mappings.get(from).is_some_and(|sent| self.now.since(*sent) < NAT_TIMEOUT);
+        let site = &self.nodes[to].site;
+        if site.is_some() && *site == self.nodes[from].site {
+            return true;
+        }
+        let timeout = if site.is_some() { SHIP_NAT_TIMEOUT } else { NAT_TIMEOUT };
+        let is_open = |mappings: &BTreeMap<String, Time>| mappings.get(from).is_some_and(|sent| self.now.since(*sent) < timeout);
         self.nodes[to].nat_mappings.as_ref().is_none_or(is_open)
     }
 
@@ -312,6 +344,7 @@ impl Network {
             starts: 0,
             is_isolated: false,
             nat_mappings: None,
+            site: None,
         };
         self.nodes.insert(name.into(), node);
     }
@@ -391,10 +424,13 @@ impl Network {
 
     pub(crate) fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
         self.drop_nat_mappings(name);
-        let (now, settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
+        let (now, mut settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
         let uses_files = self.uses_files;
         let node = self.node_mut(name);
         node.starts += 1;
+        if let Some(site) = &node.site {
+            settings.set_location(Some(&Location::new(site.clone(), node.nat_mappings.is_some())));
+        }
         let roles = match node.node_kind {
             NodeKind::Voter => vec![],
             NodeKind::Host | NodeKind::VotingHost => vec![InstalledRole::new(Host)],
@@ -407,7 +443,7 @@ impl Network {
         let seed = hash(&[name.as_bytes(), &node.starts.to_be_bytes()]).prefix();
         let startup = Startup {
             name: NodeName::new(own_name).expect("the names in tests are valid"),
-            addresses: if node.nat_mappings.is_some() { Vec::new() } else { vec![node.address] },
+            addresses: if node.nat_mappings.is_some() && node.site.is_none() { Vec::new() } else { vec![node.address] },
             roles,
             groups: if has_region { vec![Region::global()] } else { Vec::new() },
             voter_eligible: matches!(node.node_kind, NodeKind::Voter | NodeKind::VotingHost | NodeKind::RegionVoter),

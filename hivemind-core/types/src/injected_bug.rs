@@ -3,7 +3,7 @@
 //! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
 //! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
 
-/// A bug. S1 to S16, L1 and L2 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S17, L1 and L2 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -89,4 +89,6 @@ pub enum InjectedBug {
     InheritedRuns,
     /// S16: the view lacks the configs of the hosts that are down.
     LastConfigsDropped,
+    /// S17: when its link returns, a site drops the configs of its own hosts that the voters have marked as cut off.
+    CutOffSiteHidesItself,
 }

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use super::features::{require_enabled, validate_features};
 use super::join::validate_roles;
-use super::{Decision, ReplicatedState};
+use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
 use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
 use crate::time::Timestamp;
 use crate::wire::command::{MAX_RESTART_GRACE, Refusal};
-use crate::wire::event::Event;
+use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::FeatureName;
 use crate::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
 
@@ -29,6 +29,14 @@ pub(super) fn announce_restart(cluster_state: &ClusterState, node: NodeId, grace
     let grace_ms = u64::try_from(grace.as_millis()).expect("the grace period is at most an hour");
     let until = Timestamp(now.0.saturating_add(grace_ms));
     Ok(Some(Event::Restarting { node, until }))
+}
+
+/// Marks a member with a site as cut off. Has no effect while it restarts, or has a mark.
+pub(super) fn mark_cut_off(cluster_state: &ClusterState, node: NodeId) -> DetailedDecision {
+    if cluster_state.require_member(node)?.site().is_none() || cluster_state.restarting().contains_key(&node) {
+        return Ok(None);
+    }
+    Ok(Some(DecidedEvent { event: Event::RestartOverdue { node }, detail: Some(EventDetail::CutOff) }))
 }
 
 /// Ends an announced restart. Has no effect if there is none.

@@ -22,6 +22,7 @@ pub(super) mod leave;
 pub mod legacy;
 pub(super) mod member_updates;
 mod neighborhoods;
+mod placement;
 mod recovery;
 mod regions;
 mod replication;
@@ -141,6 +142,7 @@ impl ReplicatedState {
                 return Ok(admission.forget_absent(*key, *absence, cluster_state, now).map(DecidedEvent::departure));
             }
             ControlOperation::ConfirmRunsEnded { through } => admission.ephemeral.confirm_runs_ended(*through),
+            ControlOperation::MarkCutOff { node } => return member_updates::mark_cut_off(cluster_state, *node),
             ControlOperation::RevokeToken { id } => admission.revoke_token(*id, now),
             ControlOperation::Enroll(enrollment) => {
                 return Ok(admission.enroll(enrollment, cluster_state, now, keys)?.map(DecidedEvent::departure));
@@ -229,12 +231,13 @@ impl ReplicatedState {
         let mut logged = Vec::new();
         let event = match event {
             Event::Joined { mut member, supersedes, listed, neighborhood: _ } => {
-                logged.extend(neighborhoods::split_if_full(&self.cluster_state).map(|split| self.append_event(&split)));
+                let neighborhood = self.make_room_for(&member, &mut logged);
                 member.joined = self.cluster_state.position().index.next();
                 member.first_joined = self.admission.enrolled_keys.set_joined(&member.key, member.joined);
                 self.admission.ephemeral.absences.remove(&member.key);
-                Event::Joined { member, supersedes, listed, neighborhood: self.cluster_state.next_neighborhood() }
+                Event::Joined { member, supersedes, listed, neighborhood }
             }
+            Event::MemberUpdated { member, listed } if self.changes_site(&member) => return self.move_to_site(member, listed),
             other => other,
         };
         logged.push(self.append_with_detail(&event, detail.as_ref()));

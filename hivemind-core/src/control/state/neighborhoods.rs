@@ -1,44 +1,82 @@
 //! Assigns new members to neighborhoods, and splits and merges neighborhoods one at a time.
 //!
 //! This resembles linear hashing (Litwin, 1980): growth moves the members of one bucket only. The voters decide, and
-//! the events contain the result for all other nodes.
+//! the events contain the result for all other nodes. A neighborhood lies within one site, however small that is.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use crate::cluster_state::{ClusterState, Neighborhood};
 use crate::ids::{NeighborhoodId, NodeId};
 use crate::keys;
 use crate::wire::event::Event;
+use crate::wire::feature::SITES;
+use crate::wire::member_info::MemberInfo;
 
-/// Splits the largest neighborhood in half if all neighborhoods are full.
-pub(super) fn split_if_full(cluster_state: &ClusterState) -> Option<Event> {
-    let max_members = usize::from(cluster_state.limits().max_members);
-    let neighborhoods = cluster_state.neighborhoods();
-    if neighborhoods.values().any(|neighborhood| neighborhood.members.len() < max_members) {
+/// The site that counts for the placement of a member. Older voters know no sites, and all voters must decide alike.
+pub(super) fn site_of<'a>(member: &'a MemberInfo, state: &ClusterState) -> Option<&'a str> {
+    member.site().filter(|_| state.has_feature(SITES))
+}
+
+/// The sizes and ids of the neighborhoods of each site, the smallest first. An empty neighborhood has no site.
+fn by_site(state: &ClusterState) -> BTreeMap<Option<&str>, Vec<(usize, NeighborhoodId)>> {
+    let has_sites = state.has_feature(SITES);
+    let mut sites: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (&id, neighborhood) in state.neighborhoods() {
+        let site = state.site_of_neighborhood(neighborhood).filter(|_| has_sites);
+        sites.entry(site).or_default().push((neighborhood.members.len(), id));
+    }
+    sites.values_mut().for_each(|sizes| sizes.sort_unstable());
+    sites
+}
+
+fn unused_id(state: &ClusterState) -> Option<NeighborhoodId> {
+    (0..).map(NeighborhoodId).find(|id| !state.neighborhoods().contains_key(id))
+}
+
+/// The neighborhood for the next member of a site: its smallest one, or else an empty one.
+pub(super) fn next_in(site: Option<&str>, state: &ClusterState) -> Option<NeighborhoodId> {
+    let sites = by_site(state);
+    let empty = || sites.get(&None)?.first().filter(|(size, _)| *size == 0);
+    sites.get(&site).and_then(|sizes| sizes.first()).or_else(empty).map(|(_, id)| *id)
+}
+
+/// Creates a neighborhood if a site has none. Splits its largest one in half if all are full.
+pub(super) fn make_room_in(site: Option<&str>, state: &ClusterState) -> Option<Event> {
+    let Some(next) = next_in(site, state) else {
+        return Some(Event::Split { from: state.next_neighborhood(), into: unused_id(state)?, moved: Vec::new() });
+    };
+    if state.neighborhoods()[&next].members.len() < usize::from(state.limits().max_members) {
         return None;
     }
-    let (&from, fullest) = neighborhoods.iter().max_by_key(|(id, neighborhood)| (neighborhood.members.len(), std::cmp::Reverse(**id)))?;
-    let into = (0..).map(NeighborhoodId).find(|id| !neighborhoods.contains_key(id))?;
+    let (_, from) = by_site(state).remove(&site)?.into_iter().max_by_key(|(size, id)| (*size, Reverse(*id)))?;
+    let fullest = &state.neighborhoods()[&from];
     let mut ranked: Vec<NodeId> = fullest.members.iter().copied().collect();
     ranked.sort_by_cached_key(|node| split_order(*node, from, fullest));
     let mut moved = ranked.split_off(ranked.len().div_ceil(2));
     moved.sort_unstable();
-    Some(Event::Split { from, into, moved })
+    Some(Event::Split { from, into: unused_id(state)?, moved })
 }
 
-/// Merges the smallest neighborhood with the next one, if it is too small and the result is not too large.
-pub(super) fn merge_if_small(cluster_state: &ClusterState) -> Option<Event> {
-    let limits = cluster_state.limits();
-    let by_size = |(id, neighborhood): &(&NeighborhoodId, &Neighborhood)| (neighborhood.members.len(), **id);
-    let (&from, smallest) = cluster_state.neighborhoods().iter().min_by_key(by_size)?;
-    if smallest.members.len() >= usize::from(limits.min_members) {
-        return None;
-    }
-    let (&into, next) = cluster_state.neighborhoods().iter().filter(|(id, _)| **id != from).min_by_key(by_size)?;
-    if smallest.members.len() + next.members.len() > limits.merged() {
-        return None;
-    }
-    let all = smallest.members.clone().union(next.members.clone());
-    let members = all.iter().filter_map(|node| cluster_state.member(*node)).map(|member| member.as_ref().clone());
-    Some(Event::Merged { from, into, members: members.collect() })
+/// Gives a member a neighborhood of its own, unless it has one.
+pub(super) fn separate(node: NodeId, state: &ClusterState) -> Option<Event> {
+    let (from, _) = state.neighborhood_of(node).filter(|(_, home)| home.members.len() > 1)?;
+    Some(Event::Split { from, into: unused_id(state)?, moved: vec![node] })
+}
+
+/// Merges the smallest neighborhood of a site with the next one, if it is too small and the result is not too large.
+pub(super) fn merge_if_small(state: &ClusterState) -> Option<Event> {
+    let limits = state.limits();
+    by_site(state).values().find_map(|sizes| {
+        let [(smallest, from), (next, into), ..] = sizes[..] else { return None };
+        (smallest < usize::from(limits.min_members) && smallest + next <= limits.merged()).then(|| merge(from, into, state))
+    })
+}
+
+pub(super) fn merge(from: NeighborhoodId, into: NeighborhoodId, state: &ClusterState) -> Event {
+    let all = state.neighborhoods()[&from].members.clone().union(state.neighborhoods()[&into].members.clone());
+    let members = all.iter().filter_map(|node| state.member(*node)).map(|member| member.as_ref().clone());
+    Event::Merged { from, into, members: members.collect() }
 }
 
 /// A pseudorandom order for a split, so that members that joined together do not all stay together.

@@ -136,11 +136,20 @@ impl PeerTable {
     }
 
     /// The key and the addresses of a member. `None` if the node is not a member, or its key is not known.
-    pub(crate) fn destination(&self, node: NodeId, cluster_state: &ClusterState, membership: &Membership) -> Option<Destination> {
+    pub(crate) fn destination(
+        &self,
+        own: NodeId,
+        node: NodeId,
+        cluster_state: &ClusterState,
+        membership: &Membership,
+    ) -> Option<Destination> {
         if let Some(member) = cluster_state.member(node) {
             // Only the side that opened a QUIC connection can change its address, so a member behind NAT opens all of its connections.
-            let last_source = self.other_source(node).filter(|_| !member.is_behind_nat());
-            let addresses = last_source.into_iter().chain(member.addresses.iter().copied()).collect();
+            // Outside its site, other machines may have its private addresses.
+            if member.is_behind_nat() && !cluster_state.can_connect(own, node) {
+                return Some(Destination { key: Some(member.key), addresses: Vec::new() });
+            }
+            let addresses = self.other_source(node).into_iter().chain(member.addresses.iter().copied()).collect();
             return Some(Destination { key: Some(member.key), addresses });
         }
         if !cluster_state.is_member(node) {

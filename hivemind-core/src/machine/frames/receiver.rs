@@ -163,6 +163,9 @@ impl Machine {
         self.confirmations.on_frame(&header, state, &mut self.effects, &context!(self));
         let is_member = self.phase == Phase::Member;
         let Some(log) = &mut self.event_log else { return Ok(()) };
+        if let Message::Membership(MembershipMessage::Pong { token }) = message {
+            self.sites.handle_pong(header.from, token, log.cluster_state(), &context!(self));
+        }
         // The events that the sender lacks were compacted, so it must resync. Its other messages may follow from an
         // outdated cluster state.
         let must_resync = !self.settings.has_bug(InjectedBug::AcceptedStaleEpoch)
@@ -203,6 +206,7 @@ impl Machine {
     /// A member sent a valid frame. Only a response to a ping shows that it also receives frames.
     fn record_frame(&mut self, node: NodeId, is_ping_response: bool) {
         self.problems.on_frame(node);
+        self.record_site_contact(node);
         self.membership.record_frame(node, is_ping_response, &mut context!(self));
         if let Some(control) = &mut self.control {
             control.record_frame(node, is_ping_response, &context!(self));

@@ -19,7 +19,10 @@ impl Machine {
                 Recipient::Peer { key, address } => Some(Destination { key: Some(key), addresses: vec![address] }),
                 Recipient::Address(address) => Some(Destination { key: None, addresses: vec![address] }),
                 Recipient::Node(node) => {
-                    let to = self.event_log.as_ref().and_then(|log| self.peers.destination(node, log.cluster_state(), &self.membership));
+                    let to = self
+                        .event_log
+                        .as_ref()
+                        .and_then(|log| self.peers.destination(header.from, node, log.cluster_state(), &self.membership));
                     // The link may have been measured before the peer had this id.
                     if let Some(key) = to.as_ref().and_then(|to| to.key) {
                         self.timers.links.identify(node, key);

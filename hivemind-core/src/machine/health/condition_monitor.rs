@@ -15,8 +15,10 @@ use crate::view::Condition;
 pub(crate) struct ConditionMonitor {
     condition: Condition,
     leader_heartbeat: LeaderHeartbeatTracker,
-    /// This voter continued from its disk. Until it hears a leader, members may have failed without its knowledge.
+    /// This voter, or this member of a site, continued from its disk. Until it hears a leader, members may have failed without its knowledge.
     pub(crate) is_from_disk: bool,
+    /// This node is on a ship, and reaches no voter.
+    pub(crate) is_offline: bool,
     /// The node has resumed, but still lacks events up to this one.
     pub(crate) catches_up_to: Option<Index>,
     /// Whether the configs that this node subscribes to are complete.
@@ -29,7 +31,15 @@ impl ConditionMonitor {
     pub(crate) fn new() -> Self {
         let condition = Condition { stale: true, ..Condition::default() };
         let leader_heartbeat = LeaderHeartbeatTracker::default();
-        ConditionMonitor { condition, leader_heartbeat, is_from_disk: false, catches_up_to: None, configs_complete: true, round: 0 }
+        ConditionMonitor {
+            condition,
+            leader_heartbeat,
+            is_from_disk: false,
+            is_offline: false,
+            catches_up_to: None,
+            configs_complete: true,
+            round: 0,
+        }
     }
 
     pub(crate) fn condition(&self) -> Condition {
@@ -75,7 +85,7 @@ impl ConditionMonitor {
             Some(control) => control.is_cut_off(now, settings) && !self.hears_other_voter(settings, now),
             None => {
                 self.leader_heartbeat.expire(settings.degraded_after, now);
-                self.leader_heartbeat.silence(now) > settings.degraded_after
+                self.is_offline || self.leader_heartbeat.silence(now) > settings.degraded_after
             }
         };
         let is_member = phase == Phase::Member;

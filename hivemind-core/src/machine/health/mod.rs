@@ -6,3 +6,4 @@ pub(super) mod leader_heartbeat;
 pub(super) mod problem_monitor;
 mod problems;
 mod region_problems;
+mod site_problems;

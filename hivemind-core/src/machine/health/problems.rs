@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::problem_monitor::MAX_LISTED;
 use super::region_problems::{name_of, region_problems};
+use super::site_problems;
 use crate::cluster_state::ClusterState;
 use crate::context::DropReason;
 use crate::control::{ControlPlane, VoterProblem};
@@ -41,12 +42,19 @@ impl Machine {
         }
         let own = self.node();
         let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
-        for node in self.problems.due_pings(|node| log.cluster_state().is_member(node), self.now.time) {
+        let state = log.cluster_state();
+        // A member that is cut off has a problem of its own, and returns by itself.
+        for node in self.problems.due_pings(|node| state.is_member(node) && !state.is_cut_off(node), self.now.time) {
             context!(self).send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
         }
-        let is_large = log.cluster_state().turns_at_voters() > 1;
-        if let Some(problems) = self.problems.report(is_large, self.now.time) {
-            let mut voters: Vec<NodeId> = log.cluster_state().voters().filter(|voter| *voter != own).collect();
+        let home_voter = self.sites.home_voter();
+        if state.is_aboard(own) && home_voter.is_none() {
+            return;
+        }
+        let is_large = state.turns_at_voters() > 1;
+        if let Some(problems) = self.problems.report(is_large || home_voter.is_some(), self.now.time) {
+            let mut voters: Vec<NodeId> =
+                state.voters().filter(|voter| *voter != own && home_voter.is_none_or(|home| home == *voter)).collect();
             // In a large cluster, each report needs a new connection. The voter passes it on.
             if is_large {
                 voters = self.rng.sample(&voters, 1);
@@ -116,6 +124,10 @@ impl Machine {
         if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
+            if self.control.as_deref().is_some_and(ControlPlane::is_leader) {
+                site_problems::cut_off_sites(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
+            }
+            site_problems::disabled_feature(&self.settings, state).into_iter().for_each(|message| add(ProblemKind::Settings, message));
             self.delayed_features(state).into_iter().for_each(|message| add(ProblemKind::Settings, message));
             if let Some(leader) = self.control.as_ref().filter(|control| control.is_leader()) {
                 region_problems(state, leader.lost_regions()).into_iter().for_each(|message| add(ProblemKind::Region, message));
@@ -133,6 +145,9 @@ impl Machine {
                  cannot replace it by starting: this host does not follow them. If it is lost for good, run only one former voter, and on it \
                  `hivemind recover`. If none has its data, see `hivemind restore --help`"
             );
+        }
+        if let Some(message) = self.event_log.as_ref().and_then(|log| site_problems::without_leader(self.node(), log.cluster_state())) {
+            return message;
         }
         let message = if self.reaches_nobody() {
             "this host reaches no other member. Check its network and firewall first: the others may work without it. If all hosts have new addresses, \
@@ -189,6 +204,11 @@ impl Machine {
     pub(crate) fn must_reach(&self, node: NodeId) -> bool {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
         let is_subscriber = || state.member(node).is_some_and(|member| member.is_subscriber());
+        if state.is_aboard(self.node()) {
+            // One voter is enough. Without one, the link is the problem.
+            let is_needed_ashore = self.sites.home_voter().is_some() && is_subscriber() && !state.is_voter(node);
+            return is_needed_ashore || state.site_of(node) == state.site_of(self.node());
+        }
         !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber()
     }
 
@@ -228,7 +248,7 @@ impl Machine {
         let describe = |node: NodeId| {
             let address = state.member(node).and_then(|member| member.addresses.first()).map_or_else(String::new, |at| format!(" at {at}"));
             let mut message = format!("cannot reach {}{address}; check its daemon, its network and the firewalls", name_of(state, node));
-            if state.is_behind_nat(node) {
+            if !state.can_connect(self.node(), node) {
                 message += ". It is behind NAT, so it must connect to this host";
             } else if let Some(source) = self.peers.other_source(node).map(|source| source.ip()) {
                 message += &format!(

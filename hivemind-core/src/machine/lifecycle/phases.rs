@@ -1,6 +1,7 @@
 //! Changes of a node's own membership: it joins, becomes a learner or voter, leaves, or joins again.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use crate::admission::Output as AdmissionOutput;
 use crate::cluster_state::ClusterState;
@@ -19,6 +20,7 @@ use crate::message::{ClusterSnapshot, Message};
 use crate::own_membership::OwnMembership;
 use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
+use crate::sites;
 use crate::storage::Identity;
 use crate::timers::Timer;
 use crate::view::ViewChanges;
@@ -139,6 +141,10 @@ impl Machine {
         // A recovery can go back to a state without times.
         self.settings.membership.clone_from(&self.own_settings.membership);
         self.settings.control.replace_after = self.own_settings.control.replace_after;
+        // A ship gets the leader heartbeat only with its keepalives.
+        let is_aboard = log.cluster_state().is_aboard(self.node());
+        let delay = if is_aboard { sites::keepalive_interval(&self.settings) } else { Duration::ZERO };
+        self.settings.control.degraded_after = self.own_settings.control.degraded_after + delay;
         if let Some(timing) = log.cluster_state().timing() {
             timing.apply_to(&mut self.settings);
         }
@@ -209,7 +215,8 @@ impl Machine {
         let cluster_state = log.cluster_state();
         let Some((id, neighborhood)) = cluster_state.neighborhood_of(self.node()) else { return };
         let own = self.node();
-        let behind_nat: BTreeSet<NodeId> = neighborhood.members.iter().copied().filter(|&node| cluster_state.is_behind_nat(node)).collect();
+        let behind_nat: BTreeSet<NodeId> =
+            neighborhood.members.iter().copied().filter(|&node| !cluster_state.can_connect(own, node)).collect();
         let is_swim_peer = |peer: &NodeId| *peer != own && !behind_nat.contains(peer) && !behind_nat.contains(&own);
         let peers: Vec<NodeId> = neighborhood.members.iter().copied().filter(is_swim_peer).collect();
         let created = neighborhood.created;
@@ -392,6 +399,7 @@ impl Machine {
                 self.propose(command, ProposalOrigin::Node);
             }
             self.announce_settings();
+            self.check_sites();
             self.roll_out_features(!is_pending);
             self.start_missing_groups(is_pending);
             if !is_pending {

@@ -22,7 +22,7 @@ use crate::machine::recovery::operator_changes::OperatorChanges;
 use crate::machine::requests::publish_requests;
 use crate::machine::{Machine, Phase, cluster_state_cache};
 use crate::membership::Membership;
-use crate::own_membership::NodeProfile;
+use crate::own_membership::{NodeProfile, declared_features};
 use crate::rng::Rng;
 use crate::role::{InstalledRole, InstalledRoles};
 use crate::settings::Settings;
@@ -30,6 +30,7 @@ use crate::storage::{Identity, RecoveredRaftLog, RecoveredState, Write};
 use crate::time::Now;
 use crate::timers::Timers;
 use crate::view::ViewChanges;
+use crate::wire::feature::SITES;
 use crate::wire::grants::Grants;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionName;
@@ -38,7 +39,7 @@ use crate::wire::region::RegionName;
 pub struct Startup {
     /// The node's name.
     pub name: NodeName,
-    /// The addresses at which the node listens for peers, best first. None if it is behind NAT: it then opens all its connections itself.
+    /// The addresses at which the node listens for peers, best first. None if it is behind NAT without a site: it then opens all its connections itself.
     pub addresses: Vec<SocketAddr>,
     /// The roles of the node.
     pub roles: Vec<InstalledRole>,
@@ -89,8 +90,10 @@ pub enum StartError {
     /// There is no data, no seed, and no request to bootstrap a cluster.
     #[error("there is no data to start from and no seed to join through; give the address of a member")]
     NoSeeds,
-    /// The node has no addresses, but would vote or take part in a region.
-    #[error("a node behind NAT cannot create a cluster, vote or take part in a region, because the other voters cannot connect to it")]
+    /// The node is behind NAT, but would vote, or take part in a region without a site.
+    #[error(
+        "a node behind NAT cannot create a cluster, vote or take part in a region, because the other voters cannot connect to it; with the setting `site`, the hosts behind one NAT can hold a region"
+    )]
     VoterBehindNat,
 }
 
@@ -130,7 +133,9 @@ impl Machine {
         let boot = BootNonce::new(last_boot.saturating_add(1), rng.next() as u32);
         let reserved = identity.as_ref().map_or(Seq(0), |identity| identity.reserved_seq);
         let is_in_region = roles.iter().any(|role| RegionName::of_role(&role.spec().name).is_some());
-        if addresses.is_empty() && (voter_eligible || bootstrap.is_some() || is_in_region) {
+        let is_aboard = settings.location().is_some_and(|location| location.is_behind_nat);
+        let is_behind_nat = is_aboard || addresses.is_empty();
+        if is_behind_nat && (voter_eligible || bootstrap.is_some() || (is_in_region && !is_aboard)) {
             return Err(StartError::VoterBehindNat);
         }
         let roles = InstalledRoles::new(roles);
@@ -151,6 +156,7 @@ impl Machine {
             out: Outbox::default(),
             effects: Default::default(),
             membership: Membership::new(),
+            sites: Default::default(),
             control: None,
             groups: Groups::new(groups),
             event_log: None,
@@ -249,7 +255,7 @@ impl Machine {
             first_joined: Default::default(),
             roles: self.profile.roles.clone(),
             voter_eligible: self.profile.voter_eligible,
-            features: self.settings.features.clone(),
+            features: declared_features(&self.settings, self.settings.features.iter().any(|feature| feature.as_str() == SITES)),
             is_drained: false,
             drain_reason: None,
             grants: Grants::everything(),

@@ -26,6 +26,7 @@ impl Machine {
                 }
                 self.views.changed.members.extend(listed.iter().map(|member| member.node));
                 self.admission.on_joined(&member.key, member.node);
+                self.record_site_contact(member.node);
                 self.views.changed.members.insert(member.node);
                 // Look the neighborhood up, because a later event that is already applied may have split it.
                 let is_neighbor = self.event_log.as_ref().is_some_and(|log| {
@@ -50,19 +51,25 @@ impl Machine {
             }
             Event::MemberUpdated { member, listed } => {
                 self.views.changed.members.extend([member].into_iter().chain(listed).map(|member| member.node));
-                let is_known = self.membership.behind_nat().contains(&member.node) == member.is_behind_nat();
-                if !is_known && self.phase == Phase::Member {
-                    self.update_neighborhood();
+                self.record_site_contact(member.node);
+                self.on_reach_changed(member.node);
+                // With its site, the members that this node knows may have changed, and which of them are near.
+                if member.node == own && self.views.current().is_some_and(|view| view.site() != member.site()) {
+                    self.views.changed.everything = true;
                 }
+            }
+            Event::AddressesChanged { node, .. } => {
+                self.views.changed.members.insert(*node);
+                self.on_reach_changed(*node);
             }
             Event::Restarted { node } | Event::RestartOverdue { node } => {
                 self.views.changed.members.insert(*node);
                 self.views.changed.configs.insert(*node);
+                if matches!(event, Event::Restarted { .. }) {
+                    self.record_site_contact(*node);
+                }
             }
-            Event::Restarting { node, .. }
-            | Event::AddressesChanged { node, .. }
-            | Event::DrainChanged { node, .. }
-            | Event::GrantsChanged { node, .. } => {
+            Event::Restarting { node, .. } | Event::DrainChanged { node, .. } | Event::GrantsChanged { node, .. } => {
                 self.views.changed.members.insert(*node);
             }
             Event::EpochAdvanced { number, .. } => {
@@ -115,6 +122,14 @@ impl Machine {
         let own = cluster_state.neighborhood_of(self.node());
         if let Some((_, neighborhood)) = own.filter(|(id, _)| changed.contains(id)) {
             self.views.changed.members.extend(neighborhood.members.iter().copied().chain(moved));
+            self.update_neighborhood();
+        }
+    }
+
+    /// A member may have moved behind NAT, or back, or has told its addresses on a ship.
+    fn on_reach_changed(&mut self, node: NodeId) {
+        let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
+        if self.membership.behind_nat().contains(&node) == log.cluster_state().can_connect(self.node(), node) {
             self.update_neighborhood();
         }
     }

@@ -7,6 +7,7 @@ use crate::ids::{NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
 use crate::message::{ControlMessage, MembershipMessage, Message};
 use crate::raft::PeerMessage;
+use crate::sites::SiteMessage;
 use crate::wire::command::{Outcome, Refusal};
 
 impl Machine {
@@ -15,6 +16,9 @@ impl Machine {
     /// # Errors
     /// The reason why the message was dropped.
     pub(crate) fn dispatch(&mut self, from: NodeId, message: Message) -> Result<(), DropReason> {
+        if let Some(message) = SiteMessage::decode(&message) {
+            return self.handle_site_message(from, message.map_err(DropReason::Wire)?);
+        }
         let mut ctx = context!(self);
         if self.surveys.handle_answer(from, &message, &ctx) || self.surveys.handle_report_message(from, &message, &self.groups, &mut ctx) {
             return Ok(());

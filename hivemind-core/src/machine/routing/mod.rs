@@ -8,3 +8,4 @@ mod messages;
 pub(super) mod outputs;
 mod roles;
 mod runs;
+mod sites;

@@ -120,7 +120,10 @@ impl Machine {
                 }
             }
             GroupsOutput::Invalid { from, rule } => {
-                let peer = self.event_log.as_ref().and_then(|log| self.peers.destination(from, log.cluster_state(), &self.membership)?.key);
+                let peer = self
+                    .event_log
+                    .as_ref()
+                    .and_then(|log| self.peers.destination(self.node(), from, log.cluster_state(), &self.membership)?.key);
                 self.out.reports.extend(peer.map(|peer| Report::Dropped { peer, reason: DropReason::Invalid(rule) }));
             }
             GroupsOutput::ObsoleteFiles { group, files } => self.copies.discard_files(group, &files),

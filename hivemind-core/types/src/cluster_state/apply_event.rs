@@ -10,7 +10,7 @@ use super::{ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neig
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::{MAX_REGIONS, RegionInfo};
 
@@ -157,7 +157,7 @@ impl ClusterState {
         }
         self.set_home([&member.node], neighborhood);
         self.add_to_lists(member);
-        if self.is_in_scope(member.node) { self.insert_member(member.clone()) } else { Some(()) }
+        if self.is_in_scope(member.node) || self.is_local_subscriber(member) { self.insert_member(member.clone()) } else { Some(()) }
     }
 
     fn member_left(&mut self, node: NodeId, listed: &[MemberInfo]) -> Option<()> {
@@ -196,12 +196,14 @@ impl ClusterState {
         self.remove_from_lists(member.node, |list| !lists.contains(list));
         self.add_to_lists(member);
         self.add_replacements(listed)?;
-        if self.is_in_scope(member.node) {
-            self.insert_member(member.clone())
-        } else {
-            self.remove_member(member.node);
-            Some(())
+        if self.is_in_scope(member.node) || self.is_local_subscriber(member) {
+            self.insert_member(member.clone())?;
         }
+        // If the member has changed its site, `listed` has the subscribers of the new one. Only the slices of that site keep them.
+        if !self.is_full() {
+            self.members.clone().keys().for_each(|node| self.remove_if_out_of_scope(*node));
+        }
+        Some(())
     }
 
     fn neighborhood_split(&mut self, from: NeighborhoodId, into: NeighborhoodId, moved: &[NodeId]) -> Option<()> {
@@ -209,6 +211,12 @@ impl ClusterState {
         let created = self.position.index.next();
         if self.neighborhoods.contains_key(&into) {
             return None;
+        }
+        if moved.is_empty() && self.has_feature(SITES) {
+            if self.is_full() {
+                self.neighborhoods.insert(into, Neighborhood { created, members: OrdSet::new() });
+            }
+            return Some(());
         }
         let Some(old) = self.neighborhoods.remove(&from) else { return (!self.is_full()).then_some(()) };
         let moved: OrdSet<NodeId> = moved.iter().copied().collect();

@@ -134,7 +134,8 @@ impl Default for NeighborhoodLimits {
 pub enum Scope {
     /// All members of the cluster.
     All,
-    /// The members in the neighborhood of this member, the voters and learners, the voters of regions, and the members of each [`MemberList`].
+    /// The members in the neighborhood of this member, the voters and learners, the voters of regions, the subscribers of its site, and
+    /// the members of each [`MemberList`].
     Slice(NodeId),
 }
 

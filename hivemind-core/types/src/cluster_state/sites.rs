@@ -1,7 +1,11 @@
 //! The sites of members and neighborhoods, and the members that are cut off from the voters.
 
-use super::{CUT_OFF, ClusterState, Neighborhood};
-use crate::ids::NodeId;
+use std::sync::Arc;
+
+use super::{CUT_OFF, ClusterState, Neighborhood, Scope};
+use crate::ids::{NeighborhoodId, NodeId};
+use crate::wire::feature::SITES;
+use crate::wire::member_info::MemberInfo;
 
 impl ClusterState {
     /// The site of a member in scope, or of a host that is down.
@@ -14,9 +18,28 @@ impl ClusterState {
         self.site_of(*neighborhood.members.get_min()?)
     }
 
+    /// The subscribers of a named site. Each member of that site has their details, so that it reaches them without the other sites.
+    pub fn subscribers_in<'a>(&'a self, site: Option<&'a str>) -> impl Iterator<Item = &'a Arc<MemberInfo>> {
+        let members = site.filter(|_| self.has_feature(SITES)).into_iter().flat_map(|_| self.members.values());
+        members.filter(move |member| member.is_subscriber() && member.site() == site)
+    }
+
+    /// Whether this slice has a member among its [`ClusterState::subscribers_in`].
+    pub(super) fn is_local_subscriber(&self, member: &MemberInfo) -> bool {
+        let Scope::Slice(owner) = self.scope else { return false };
+        member.is_subscriber() && member.site().is_some_and(|site| self.site_of(owner) == Some(site)) && self.has_feature(SITES)
+    }
+
     /// Whether a member is in scope, and [on a ship](crate::wire::member_info::MemberInfo::is_aboard).
     pub fn is_aboard(&self, node: NodeId) -> bool {
         self.member(node).is_some_and(|member| member.is_aboard())
+    }
+
+    /// The neighborhoods without `own`, except those that are empty, cut off, or on a ship.
+    pub fn other_neighborhoods_ashore(&self, own: NodeId) -> impl Iterator<Item = (NeighborhoodId, &Neighborhood)> {
+        let is_ashore = |node: &NodeId| !self.is_aboard(*node) && !self.is_cut_off(*node);
+        let all = self.neighborhoods.iter().map(|(id, neighborhood)| (*id, neighborhood));
+        all.filter(move |(_, neighborhood)| !neighborhood.members.contains(&own) && neighborhood.members.iter().any(is_ashore))
     }
 
     /// Whether the member `from` can open a connection to the member `to`. True if `to` is out of scope.

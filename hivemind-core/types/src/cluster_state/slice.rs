@@ -32,7 +32,8 @@ impl ClusterState {
             slice.absent = AbsentHosts::default();
             let seen = home.members.iter().chain(self.raft_members.keys()).chain(self.listed.values().flatten()).copied();
             let in_regions = self.regions.values().flat_map(RegionInfo::members);
-            for member in seen.chain(in_regions).filter_map(|node| self.members.get(&node)) {
+            let in_site = self.subscribers_in(self.site_of(node));
+            for member in seen.chain(in_regions).filter_map(|node| self.members.get(&node)).chain(in_site) {
                 slice.names.insert(member.name.clone(), member.node);
                 slice.keys.insert(member.key, member.node);
                 slice.eligible.extend(member.voter_eligible.then_some(member.node));
@@ -62,6 +63,7 @@ impl ClusterState {
             || self.raft_members.contains_key(&node)
             || self.listed.values().any(|listed| listed.contains(&node))
             || self.regions.values().any(|region| region.has_member(node))
+            || self.member(node).is_some_and(|member| self.is_local_subscriber(member))
     }
 
     /// The members that replace a member in the [lists](MemberList) that it leaves: all, or those to which it does not belong any more

@@ -39,6 +39,7 @@ enum Extension {
     CreateEphemeralToken { id: PublicKey, label: Label, permissions: NodePermissions, ttl: Duration, uses: u32, forget_after: Duration },
     ForgetHost { key: PublicKey, absence: u64 },
     ConfirmRunsEnded { through: u64 },
+    MarkCutOff { node: NodeId },
     SetLeaderSite { region: RegionName, site: Option<SiteName> },
     FixTokenSite { id: PublicKey, site: SiteName },
     FixHostSite { key: PublicKey, site: Option<SiteName> },
@@ -162,6 +163,7 @@ impl TryFrom<ControlOperation> for Command {
             }
             ControlOperation::ForgetHost { key, absence } => encode_extension(&Extension::ForgetHost { key, absence })?,
             ControlOperation::ConfirmRunsEnded { through } => encode_extension(&Extension::ConfirmRunsEnded { through })?,
+            ControlOperation::MarkCutOff { node } => encode_extension(&Extension::MarkCutOff { node })?,
             ControlOperation::SetLeaderSite { region, site } => encode_extension(&Extension::SetLeaderSite { region, site })?,
             ControlOperation::FixTokenSite { id, site } => encode_extension(&Extension::FixTokenSite { id, site })?,
             ControlOperation::FixHostSite { key, site } => encode_extension(&Extension::FixHostSite { key, site })?,
@@ -204,6 +206,7 @@ fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<Control
         }
         Extension::ForgetHost { key, absence } => ControlOperation::ForgetHost { key, absence },
         Extension::ConfirmRunsEnded { through } => ControlOperation::ConfirmRunsEnded { through },
+        Extension::MarkCutOff { node } => ControlOperation::MarkCutOff { node },
         Extension::SetLeaderSite { region, site } => ControlOperation::SetLeaderSite { region, site },
         Extension::FixTokenSite { id, site } => ControlOperation::FixTokenSite { id, site },
         Extension::FixHostSite { key, site } => ControlOperation::FixHostSite { key, site },

@@ -345,6 +345,11 @@ pub enum ControlOperation {
         /// The number of the last departure that the report covers.
         through: u64,
     },
+    /// Marks a member as [cut off](crate::cluster_state::ClusterState::is_cut_off). The leader proposes it, and `FinishRestart` ends it.
+    MarkCutOff {
+        /// A member with a site, which no voter has heard for some time.
+        node: NodeId,
+    },
     /// Sets the site in which the leader of a region should be. Refused if no host of that site can vote in the region.
     SetLeaderSite {
         /// The region, which may be `global`.
@@ -392,6 +397,7 @@ impl ControlOperation {
                 grants.required_feature()
             }
             Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
+            Self::MarkCutOff { .. } => Some(feature::SITES),
             Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => Some(feature::SITES),
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
             Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => Some(feature::TIMING),
@@ -486,6 +492,7 @@ impl ControlOperation {
             | Self::CreateEphemeralToken { .. }
             | Self::ForgetHost { .. }
             | Self::ConfirmRunsEnded { .. }
+            | Self::MarkCutOff { .. }
             | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
             Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
             Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
@@ -545,6 +552,7 @@ impl ControlOperation {
             | Self::ReportReboot { .. }
             | Self::ForgetHost { .. }
             | Self::ConfirmRunsEnded { .. }
+            | Self::MarkCutOff { .. }
             | Self::ReleaseFeature { .. } => false,
         }
     }

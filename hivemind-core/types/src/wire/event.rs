@@ -48,7 +48,8 @@ pub enum Event {
         /// Subscribers that replace the former member in the lists of subscribers.
         listed: Vec<MemberInfo>,
     },
-    /// A full neighborhood was split in two. Both count as newly created.
+    /// A full neighborhood was split in two, or a member changes its site. Both parts count as newly created. If no member moves, the
+    /// new neighborhood is for the first host of a site, and the other one stays as it is.
     Split {
         /// The neighborhood that was split.
         from: NeighborhoodId,
@@ -114,7 +115,7 @@ pub enum Event {
     MemberUpdated {
         /// The member after the change.
         member: MemberInfo,
-        /// Members that replace it in the lists to which it no longer belongs.
+        /// Members that replace it in the lists to which it no longer belongs. After a change of its site, also the subscribers there.
         listed: Vec<MemberInfo>,
     },
     /// The services of a member were taken out of all answers, or back.

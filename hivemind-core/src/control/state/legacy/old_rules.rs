@@ -119,7 +119,7 @@ fn join(state: &mut ReplicatedState, join: &SignedJoin, keys: &dyn Keys) -> Deci
     state.admission.require_enrollment(&request.key, &request.name, &request.roles, request.voter_eligible)?;
     request.previous = state.membership_of(request);
     let Some(Event::Joined { member, supersedes, listed, .. }) = state.join(&join, &AlreadyVerified)? else { return Ok(None) };
-    if let Some(split) = neighborhoods::split_if_full(&state.cluster_state) {
+    if let Some(split) = neighborhoods::make_room_in(None, &state.cluster_state) {
         state.append_event(&split);
     }
     let MemberInfo { node, name, key, addresses, address_seq, roles, voter_eligible, features, .. } = member;

@@ -1,0 +1,54 @@
+//! Connects the subsystem for sites with failure detection, the control plane and the view.
+
+use crate::context::{Context, DropReason};
+use crate::control::ControlPlane;
+use crate::ids::NodeId;
+use crate::machine::Machine;
+use crate::machine::requests::control_plane::ProposalOrigin;
+use crate::sites::{LeaderContact, SiteMessage};
+use crate::wire::control_operation::ControlOperation;
+
+impl Machine {
+    pub(crate) fn check_sites(&mut self) {
+        let Some(log) = &self.event_log else { return };
+        let is_degraded = self.condition_monitor.condition().degraded;
+        let leader = LeaderContact {
+            is_leader: self.control.as_deref().is_some_and(ControlPlane::is_leader) && !is_degraded,
+            heard_at: self.condition_monitor.last_leader_contact(),
+            is_degraded,
+        };
+        let cut_off = self.sites.tick(leader, log.cluster_state(), &mut context!(self));
+        self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
+        self.views.set_home_voters(self.sites.home_voters(self.node()));
+        self.adopt_reach();
+        for node in cut_off {
+            self.propose(ControlOperation::MarkCutOff { node }, ProposalOrigin::Node);
+        }
+    }
+
+    pub(super) fn handle_site_message(&mut self, from: NodeId, message: SiteMessage) -> Result<(), DropReason> {
+        let Some(log) = &self.event_log else { return Ok(()) };
+        let verdicts = |ctx: &Context<'_>| self.membership.verdicts(ctx);
+        self.sites.handle_message(from, message, verdicts, log.cluster_state(), &mut context!(self))?;
+        self.adopt_reach();
+        Ok(())
+    }
+
+    /// Tells the other subsystems what this node can reach.
+    fn adopt_reach(&mut self) {
+        let Some(log) = &self.event_log else { return };
+        self.membership.set_hidden(self.sites.hidden());
+        self.timers.links.home_voter = self.sites.home_voter();
+        let is_offline = self.sites.is_offline(log.cluster_state());
+        if std::mem::replace(&mut self.condition_monitor.is_offline, is_offline) != is_offline {
+            self.update_condition();
+        }
+    }
+
+    /// A member has sent a frame, or an event shows that it is alive.
+    pub(crate) fn record_site_contact(&mut self, node: NodeId) {
+        if let Some(log) = &self.event_log {
+            self.sites.record_contact(node, log.cluster_state(), &context!(self));
+        }
+    }
+}

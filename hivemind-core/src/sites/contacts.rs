@@ -1,0 +1,158 @@
+//! What the voters have heard from the sites. They tell each other, so a site or a ship needs contact with only one of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use imbl::OrdMap;
+
+use super::message::SiteMessage;
+use super::uplink::keepalive_interval;
+use crate::cluster_state::ClusterState;
+use crate::context::Context;
+use crate::frame::Channel;
+use crate::ids::{Index, NodeId};
+use crate::message::{EventsMessage, Message};
+use crate::settings::Settings;
+use crate::time::Time;
+use crate::wire::timing::Timing;
+
+/// The maximum number of members that are marked in one review, so that other proposals find room.
+const MAX_MARKS: usize = 256;
+/// A voter announces new events to its ships this many times in a row. After that, only once per keepalive.
+const ANNOUNCEMENT_BURST: u32 = 32;
+
+#[derive(Debug, Default)]
+pub(super) struct Contacts {
+    /// When any voter last heard each member with a site.
+    heard_at: BTreeMap<NodeId, Time>,
+    /// The voter that got the last keepalive of each host of a ship.
+    pub(super) home_voters: OrdMap<NodeId, NodeId>,
+    /// The content of the next [`SiteMessage::Heard`].
+    unshared_members: BTreeSet<NodeId>,
+    unshared_homed: BTreeSet<NodeId>,
+    has_new_home: bool,
+    next_review: Time,
+    /// Since when this node has led without a pause. Before that, it may have been cut off itself.
+    leads_since: Option<Time>,
+    /// The last event that the ships of this voter were told of.
+    announced: Index,
+    /// When the whole [`ANNOUNCEMENT_BURST`] is available again.
+    burst_restored_at: Time,
+}
+
+/// A host of a ship is cut off if its keepalive is 90 s late, by default.
+fn ship_patience(settings: &Settings) -> Duration {
+    keepalive_interval(settings) + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
+}
+
+/// Any other neighborhood with a site is cut off after three missing keepalives, one review, and the time for which each host may pause.
+fn neighborhood_patience(settings: &Settings) -> Duration {
+    settings.membership.keepalive_interval * 3 + review_interval(settings) + Timing::of(settings).down_after
+}
+
+fn review_interval(settings: &Settings) -> Duration {
+    settings.membership.keepalive_interval / 2
+}
+
+impl Contacts {
+    pub(super) fn record(&mut self, node: NodeId, now: Time) {
+        self.heard_at.insert(node, now);
+        self.unshared_members.insert(node);
+    }
+
+    pub(super) fn handle_keepalive(&mut self, host: NodeId, ctx: &mut Context<'_>) {
+        self.has_new_home |= self.set_home(host, ctx.node);
+        self.unshared_homed.insert(host);
+        SiteMessage::KeepaliveAck.send(host, ctx);
+    }
+
+    /// Returns whether that is a change. Otherwise, the map keeps its memory, which the view shares.
+    fn set_home(&mut self, host: NodeId, voter: NodeId) -> bool {
+        let is_new = self.home_voters.get(&host) != Some(&voter);
+        if is_new {
+            self.home_voters.insert(host, voter);
+        }
+        is_new
+    }
+
+    pub(super) fn handle_heard(&mut self, voter: NodeId, members: &[NodeId], homed: &[NodeId], state: &ClusterState, now: Time) {
+        self.heard_at.extend(members.iter().filter(|node| state.is_member(**node)).map(|node| (*node, now)));
+        for host in homed.iter().filter(|host| state.is_aboard(**host)) {
+            self.set_home(*host, voter);
+        }
+    }
+
+    /// Does what is due. On the leader, returns the members that must be marked as cut off.
+    pub(super) fn tick(&mut self, is_leader: bool, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<NodeId> {
+        let now = ctx.now.time;
+        let was_paused = now.since(self.next_review) > ctx.settings.membership.keepalive_interval;
+        self.leads_since = is_leader.then(|| self.leads_since.filter(|_| !was_paused).unwrap_or(now));
+        self.announce_events(state, ctx);
+        let is_due = now >= self.next_review;
+        if is_due || self.has_new_home {
+            self.share(state, ctx);
+        }
+        if !is_due {
+            return Vec::new();
+        }
+        self.next_review = now + review_interval(ctx.settings);
+        self.forget_old(state, ctx);
+        self.leads_since.filter(|_| !ctx.is_late()).map(|since| self.silent_members(since, state, ctx)).unwrap_or_default()
+    }
+
+    fn share(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
+        self.has_new_home = false;
+        let members = Vec::from_iter(std::mem::take(&mut self.unshared_members));
+        let homed = Vec::from_iter(std::mem::take(&mut self.unshared_homed));
+        if members.is_empty() {
+            return;
+        }
+        let heard = SiteMessage::Heard { members, homed };
+        let own = ctx.node;
+        for voter in state.raft_members().keys().filter(|voter| **voter != own && !state.has_failed(**voter)) {
+            heard.send(*voter, ctx);
+        }
+    }
+
+    fn forget_old(&mut self, state: &ClusterState, ctx: &Context<'_>) {
+        let patience = ship_patience(ctx.settings);
+        self.heard_at.retain(|node, at| state.is_member(*node) && ctx.now.time.since(*at) <= patience);
+        for (host, voter) in &self.home_voters.clone() {
+            if !self.heard_at.contains_key(host) || !state.is_aboard(*host) || !state.is_voter(*voter) {
+                self.home_voters.remove(host);
+            }
+        }
+    }
+
+    fn silent_members(&self, since: Time, state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
+        let silence = |node: &NodeId| ctx.now.time.since(self.heard_at.get(node).map_or(since, |at| since.max(*at)));
+        let mut silent = Vec::new();
+        for neighborhood in state.neighborhoods().values().filter(|neighborhood| state.site_of_neighborhood(neighborhood).is_some()) {
+            let (aboard, ashore): (Vec<NodeId>, Vec<NodeId>) = neighborhood.members.iter().partition(|node| state.is_aboard(**node));
+            silent.extend(aboard.into_iter().filter(|node| silence(node) > ship_patience(ctx.settings)));
+            // One member is enough, because it reports its neighbors.
+            if ashore.iter().all(|node| *node != ctx.node && silence(node) > neighborhood_patience(ctx.settings)) {
+                silent.extend(ashore);
+            }
+        }
+        silent.retain(|node| !state.restarting().contains_key(node));
+        silent.truncate(MAX_MARKS);
+        silent
+    }
+
+    /// Tells the ships of this voter that there are new events. In a busy cluster they get many at once, which takes fewer bytes.
+    fn announce_events(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        let interval = keepalive_interval(ctx.settings);
+        let is_used_up = self.burst_restored_at.since(now) > interval * ANNOUNCEMENT_BURST;
+        if self.home_voters.is_empty() || self.announced == state.position().index || is_used_up {
+            return;
+        }
+        self.announced = state.position().index;
+        self.burst_restored_at = self.burst_restored_at.max(now) + interval;
+        let own = ctx.node;
+        for (host, _) in self.home_voters.iter().filter(|(_, voter)| **voter == own) {
+            ctx.send(*host, Channel::Datagram, Message::Events(EventsMessage::Announce));
+        }
+    }
+}

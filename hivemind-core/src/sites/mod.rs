@@ -1,0 +1,149 @@
+//! Contact between sites. Failure detection works within a site; this subsystem finds out which sites and ships can be reached.
+//!
+//! | module | runs on | job |
+//! |---|---|---|
+//! | `uplink` | hosts of ships | keeps one connection ashore |
+//! | `contacts` | voters | finds the members that are cut off, and tells ships of new events |
+//! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
+
+mod contacts;
+mod message;
+mod poll;
+mod uplink;
+mod watch;
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use self::contacts::Contacts;
+pub(crate) use self::message::SiteMessage;
+use self::uplink::Uplink;
+pub(crate) use self::uplink::keepalive_interval;
+use self::watch::{Situation, Watch};
+use crate::cluster_state::ClusterState;
+use crate::context::{Context, DropReason};
+use crate::ids::NodeId;
+use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
+use crate::time::Time;
+use crate::wire::feature::SITES;
+use crate::wire::site::SiteName;
+
+/// What this node knows about the leader.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LeaderContact {
+    /// This node leads, and has a quorum.
+    pub(crate) is_leader: bool,
+    /// When the last new leader heartbeat arrived.
+    pub(crate) heard_at: Option<Time>,
+    pub(crate) is_degraded: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Sites {
+    uplink: Uplink,
+    contacts: Contacts,
+    watch: Watch,
+}
+
+impl Sites {
+    /// Does what is due. Call this once per `leader_heartbeat_interval` on a member. Returns the members to mark as cut off.
+    pub(crate) fn tick(&mut self, leader: LeaderContact, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<NodeId> {
+        let Some(own) = state.member(ctx.node).filter(|_| state.has_feature(SITES)) else {
+            *self = Sites::default();
+            return Vec::new();
+        };
+        if own.is_aboard() {
+            self.uplink.tick(leader.is_degraded, state, ctx);
+        } else {
+            self.uplink = Uplink::default();
+        }
+        if own.is_subscriber() && state.is_full() {
+            // The leader never hears of a failure on a ship.
+            let is_recent = |at: Time| ctx.now.time.since(at) < ctx.settings.control.voter_degraded_after;
+            let situation = Situation {
+                misses_leader: own.is_aboard() || !leader.heard_at.is_some_and(is_recent),
+                is_degraded: leader.is_degraded,
+                is_uplink_down: self.uplink.failed_voters() > 0,
+            };
+            self.watch.tick(situation, state, ctx);
+        } else {
+            self.watch = Watch::default();
+        }
+        if state.raft_members().contains_key(&ctx.node) {
+            return self.contacts.tick(leader.is_leader, state, ctx);
+        }
+        self.contacts = Contacts::default();
+        Vec::new()
+    }
+
+    /// Handles a message. `verdicts` returns those of this node. A sender in the wrong role is not at fault: it may be at another event.
+    ///
+    /// # Errors
+    /// [`DropReason`] if the message is invalid.
+    pub(crate) fn handle_message(
+        &mut self,
+        sender: NodeId,
+        message: SiteMessage,
+        verdicts: impl FnOnce(&Context<'_>) -> FailureReport,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), DropReason> {
+        match message {
+            SiteMessage::Keepalive if state.is_voter(ctx.node) && state.is_aboard(sender) => self.contacts.handle_keepalive(sender, ctx),
+            // The header of the answer makes the ship pull the event with which this node lost its vote.
+            SiteMessage::Keepalive => SiteMessage::KeepaliveAck.send(sender, ctx),
+            SiteMessage::KeepaliveAck if state.is_voter(sender) => self.uplink.handle_ack(sender),
+            SiteMessage::Heard { members, homed } if state.is_voter(sender) => {
+                self.contacts.handle_heard(sender, &members, &homed, state, ctx.now.time);
+            }
+            SiteMessage::KeepaliveAck | SiteMessage::Heard { .. } => {}
+            SiteMessage::VerdictRequest => SiteMessage::Verdicts(verdicts(ctx)).send(sender, ctx),
+            SiteMessage::Verdicts(report) if report.failed.len() + report.suspected.len() > MAX_REPORTED_MEMBERS => {
+                return Err(DropReason::Invalid("verdicts on too many members"));
+            }
+            SiteMessage::Verdicts(report) => self.watch.handle_verdicts(sender, report, ctx.node, state, ctx.now.time),
+        }
+        Ok(())
+    }
+
+    /// A member has sent a frame, or an event shows that it is alive.
+    pub(crate) fn record_contact(&mut self, node: NodeId, state: &ClusterState, ctx: &Context<'_>) {
+        if state.raft_members().contains_key(&ctx.node) && state.site_of(node).is_some() {
+            self.contacts.record(node, ctx.now.time);
+        }
+    }
+
+    pub(crate) fn handle_pong(&mut self, sender: NodeId, token: u64, state: &ClusterState, ctx: &Context<'_>) {
+        self.watch.handle_pong(sender, token, ctx.node, state, ctx.now.time);
+    }
+
+    pub(crate) fn handle_disconnected(&mut self, node: NodeId) {
+        self.uplink.handle_disconnected(node);
+    }
+
+    /// The members that are out of reach, although this node does not probe them.
+    pub(crate) fn hidden(&self) -> &OrdSet<NodeId> {
+        &self.watch.hidden
+    }
+
+    /// On a ship: the voter to which this node is connected.
+    pub(crate) fn home_voter(&self) -> Option<NodeId> {
+        self.uplink.home_voter()
+    }
+
+    /// Whether this node is on a ship, and has tried each voter in vain.
+    pub(crate) fn is_offline(&self, state: &ClusterState) -> bool {
+        self.uplink.failed_voters() >= state.voters().count().max(1)
+    }
+
+    /// See [`View::home_voter_of`](crate::view::View::home_voter_of).
+    pub(crate) fn home_voters(&self, own: NodeId) -> OrdMap<NodeId, NodeId> {
+        self.home_voter().map_or_else(|| self.contacts.home_voters.clone(), |voter| OrdMap::unit(own, voter))
+    }
+
+    /// The other sites, the nearest first. A ship measures nothing, and knows only that it reaches the site of its home voter.
+    pub(crate) fn nearest_sites(&self, state: &ClusterState) -> Arc<[Option<SiteName>]> {
+        self.home_voter().map_or_else(|| self.watch.nearest_sites(), |voter| Arc::from([watch::site_name(voter, state)]))
+    }
+}

@@ -1,0 +1,204 @@
+//! Asks a few members of one part of the cluster, the *contacts*, again and again.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::message::SiteMessage;
+use crate::context::Context;
+use crate::frame::Channel;
+use crate::ids::NodeId;
+use crate::message::{FailureReport, MembershipMessage, Message};
+use crate::time::Time;
+use crate::wire::timing::Timing;
+
+/// The time between two questions, unless an answer is missing or a member is suspected.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// If a contact has not answered after this time and a round trip, a further one is chosen.
+const OVERDUE_AFTER: Duration = Duration::from_millis(400);
+/// The contact is given up after this time, which allows for a handshake.
+const GIVE_UP_AFTER: Duration = Duration::from_secs(3);
+/// The verdicts of a contact count for this time.
+const VERDICT_LIFETIME: Duration = Duration::from_secs(2);
+const MAX_CONTACTS: usize = 6;
+/// The shortest of this many round trips counts.
+const SAMPLES: usize = 16;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Question {
+    /// Whether any member answers, and how fast.
+    Reach,
+    /// Which members of a neighborhood have failed. Two contacts must agree, because one may have a fault of its own.
+    Verdicts,
+}
+
+#[derive(Debug, Default)]
+struct Contact {
+    unanswered_since: Option<Time>,
+    verdicts: Option<(Time, FailureReport)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Poll {
+    question: Question,
+    contacts: BTreeMap<NodeId, Contact>,
+    next_at: Time,
+    /// Since when no contact has answered.
+    unanswered_since: Option<Time>,
+    first_answer_at: Option<Time>,
+    samples: VecDeque<Duration>,
+    /// Whether the whole part is out of reach.
+    pub(super) is_silent: bool,
+    /// The members that the contacts cannot reach.
+    pub(super) failed: BTreeSet<NodeId>,
+    /// It follows only large changes, so that two sites at about the same distance keep their order.
+    pub(super) round_trip: Option<Duration>,
+}
+
+impl Poll {
+    pub(super) fn new(question: Question) -> Self {
+        Poll {
+            question,
+            contacts: BTreeMap::new(),
+            next_at: Time::ZERO,
+            unanswered_since: None,
+            first_answer_at: None,
+            samples: VecDeque::new(),
+            is_silent: false,
+            failed: BTreeSet::new(),
+            round_trip: None,
+        }
+    }
+
+    pub(super) fn hides_members(&self) -> bool {
+        self.is_silent || !self.failed.is_empty()
+    }
+
+    pub(super) fn is_answered(&self) -> bool {
+        self.first_answer_at.is_some() && !self.is_silent
+    }
+
+    /// The number of contacts that have not answered. Each may occupy a dial of the transport.
+    pub(super) fn waiting_contacts(&self) -> usize {
+        self.contacts.values().filter(|contact| contact.unanswered_since.is_some()).count()
+    }
+
+    pub(super) fn retain_contacts(&mut self, is_candidate: impl Fn(NodeId) -> bool) {
+        self.contacts.retain(|node, _| is_candidate(*node));
+    }
+
+    /// Asks the contacts if that is due. Takes at most `room` new ones from `candidates`, and subtracts them.
+    pub(super) fn tick(&mut self, candidates: impl FnOnce() -> Vec<NodeId>, room: &mut usize, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        let is_unsettled = |report: &FailureReport| !report.suspected.is_empty();
+        let is_urgent = self.waiting_contacts() > 0 || self.current_verdicts(now).any(|(_, report)| is_unsettled(report));
+        if now < self.next_at && (self.is_silent || !is_urgent) {
+            return;
+        }
+        self.next_at = now + INTERVAL;
+        let had_room = self.renew_contacts(candidates, room, ctx);
+        if !had_room || ctx.is_late() || self.contacts.keys().any(|node| ctx.link(*node).is_busy(now)) {
+            // The silence proves nothing.
+            self.unanswered_since = self.unanswered_since.map(|since| now.min(since + ctx.settings.control.leader_heartbeat_interval));
+        } else if self.unanswered_since.is_some_and(|since| now.since(since) >= self.patience(ctx)) {
+            self.is_silent = true;
+        }
+        for (&node, contact) in &mut self.contacts {
+            if self.question == Question::Verdicts {
+                SiteMessage::VerdictRequest.send(node, ctx);
+            }
+            // A member that restarts or resyncs answers only pings.
+            if self.question == Question::Reach || contact.unanswered_since.is_some() {
+                let token = now.since_origin().as_micros() as u64;
+                ctx.send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token }));
+            }
+            contact.unanswered_since.get_or_insert(now);
+            self.unanswered_since.get_or_insert(now);
+        }
+    }
+
+    /// The time without any answer after which the whole part is out of reach.
+    fn patience(&self, ctx: &Context<'_>) -> Duration {
+        // A neighborhood seldom fails as a whole, so more of its members are tried. A first answer needs a handshake.
+        let extra = match self.question {
+            Question::Verdicts => GIVE_UP_AFTER * 2,
+            Question::Reach => self.round_trip.map_or(GIVE_UP_AFTER, |round_trip| round_trip * 3),
+        };
+        Timing::of(ctx.settings).down_after + extra
+    }
+
+    /// Adds contacts while too few answer, and drops the others when enough do. Returns false if one was not added for lack of room.
+    fn renew_contacts(&mut self, candidates: impl FnOnce() -> Vec<NodeId>, room: &mut usize, ctx: &mut Context<'_>) -> bool {
+        let now = ctx.now.time;
+        let wanted = if self.question == Question::Verdicts { 2 } else { 1 };
+        if self.contacts.len() - self.waiting_contacts() >= wanted {
+            self.contacts.retain(|_, contact| contact.unanswered_since.is_none());
+            while self.contacts.len() > wanted {
+                self.contacts.pop_last();
+            }
+            return true;
+        }
+        let round_trip = self.round_trip.unwrap_or_default();
+        let is_within =
+            |contact: &Contact, limit: Duration| contact.unanswered_since.is_none_or(|since| now.since(since) < limit + round_trip);
+        self.contacts.retain(|_, contact| is_within(contact, GIVE_UP_AFTER));
+        let timely = self.contacts.values().filter(|contact| is_within(contact, OVERDUE_AFTER)).count();
+        let limit = if self.is_silent { wanted } else { MAX_CONTACTS };
+        let missing = wanted.saturating_sub(timely).min(limit.saturating_sub(self.contacts.len()));
+        if missing == 0 || *room == 0 {
+            return missing == 0;
+        }
+        let mut candidates = candidates();
+        candidates.retain(|node| !self.contacts.contains_key(node));
+        if candidates.iter().any(|node| !self.failed.contains(node)) {
+            candidates.retain(|node| !self.failed.contains(node));
+        }
+        for node in ctx.rng.sample(&candidates, missing.min(*room)) {
+            self.contacts.insert(node, Contact::default());
+            *room -= 1;
+        }
+        true
+    }
+
+    fn on_answer(&mut self, node: NodeId, now: Time) {
+        self.unanswered_since = None;
+        self.is_silent = false;
+        self.first_answer_at.get_or_insert(now);
+        self.failed.remove(&node);
+    }
+
+    /// A member of this part has answered a ping, perhaps one of another subsystem.
+    pub(super) fn handle_pong(&mut self, node: NodeId, token: u64, now: Time) {
+        self.on_answer(node, now);
+        let Some(contact) = self.contacts.get_mut(&node).filter(|_| self.question == Question::Reach) else { return };
+        contact.unanswered_since = None;
+        let sample = now.since_origin().checked_sub(Duration::from_micros(token));
+        let Some(sample) = sample.filter(|sample| *sample < GIVE_UP_AFTER * 2) else { return };
+        self.samples.push_front(sample);
+        self.samples.truncate(SAMPLES);
+        let shortest = self.samples.iter().copied().min().unwrap_or(sample);
+        if self.round_trip.is_none_or(|known| known.abs_diff(shortest) > known / 8 + Duration::from_millis(1)) {
+            self.round_trip = Some(shortest);
+        }
+    }
+
+    /// A member fails when all contacts say so, and returns when none does. A contact that has just restarted knows of no failure yet.
+    pub(super) fn handle_verdicts(&mut self, node: NodeId, verdicts: FailureReport, now: Time) {
+        self.on_answer(node, now);
+        let Some(contact) = self.contacts.get_mut(&node) else { return };
+        let named = verdicts.failed.clone();
+        *contact = Contact { unanswered_since: None, verdicts: Some((now, verdicts)) };
+        let current: BTreeMap<NodeId, &FailureReport> = self.current_verdicts(now).collect();
+        let awaits_second = current.len() == 1 && self.first_answer_at.is_some_and(|at| now.since(at) < OVERDUE_AFTER);
+        let confirms = |report: &FailureReport, member: &NodeId| report.failed.contains(member) || report.suspected.contains(member);
+        let agreed = named.iter().filter(|member| !awaits_second && current.values().all(|report| confirms(report, member)));
+        let kept = self.failed.iter().filter(|member| current.values().any(|report| confirms(report, member)));
+        self.failed = agreed.chain(kept).copied().filter(|member| !current.contains_key(member)).collect();
+    }
+
+    fn current_verdicts(&self, now: Time) -> impl Iterator<Item = (NodeId, &FailureReport)> {
+        self.contacts.iter().filter_map(move |(node, contact)| {
+            let (_, report) = contact.verdicts.as_ref().filter(|(at, _)| now.since(*at) < VERDICT_LIFETIME)?;
+            Some((*node, report))
+        })
+    }
+}

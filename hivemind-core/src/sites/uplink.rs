@@ -1,0 +1,98 @@
+//! The one connection that a host of a ship keeps ashore, to its *home voter*.
+//!
+//! A keepalive renews the mapping of the NAT, and shows the voters that the host is alive. If the voter does not answer, the next one is tried.
+
+use std::time::Duration;
+
+use super::message::SiteMessage;
+use crate::cluster_state::ClusterState;
+use crate::context::Context;
+use crate::ids::NodeId;
+use crate::rendezvous_hash::rank;
+use crate::settings::Settings;
+use crate::time::Time;
+
+/// A keepalive without an answer is repeated after this time and a round trip.
+const RETRY: Duration = Duration::from_millis(1_500);
+/// The number of keepalives after which the next voter is tried.
+const ATTEMPTS: usize = 3;
+
+/// The time between two keepalives: 25 s by default. Many NATs forget a mapping after 30 s.
+pub(crate) fn keepalive_interval(settings: &Settings) -> Duration {
+    settings.membership.keepalive_interval * 5
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Uplink {
+    /// The voter that gets the keepalives.
+    target: Option<NodeId>,
+    /// Whether that voter has answered.
+    is_connected: bool,
+    /// The number of keepalives since the last answer.
+    unanswered: usize,
+    /// When the last keepalive was sent. `None`: the next one is due at once.
+    sent_at: Option<Time>,
+}
+
+impl Uplink {
+    pub(super) fn home_voter(&self) -> Option<NodeId> {
+        self.target.filter(|_| self.is_connected)
+    }
+
+    /// The number of voters that were tried in vain since the last answer.
+    pub(super) fn failed_voters(&self) -> usize {
+        self.unanswered.saturating_sub(1) / ATTEMPTS
+    }
+
+    /// Sends a keepalive if one is due. A host that hears no leader asks more often.
+    pub(super) fn tick(&mut self, is_degraded: bool, state: &ClusterState, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        let link = self.target.map(|voter| ctx.link(voter)).unwrap_or_default();
+        let pause = match self.unanswered {
+            0 if is_degraded => ctx.settings.membership.keepalive_interval,
+            0 => keepalive_interval(ctx.settings),
+            _ => RETRY + link.round_trip,
+        };
+        let is_voter = self.target.is_some_and(|voter| state.is_voter(voter));
+        if is_voter && self.sent_at.is_some_and(|sent_at| now.since(sent_at) < pause) {
+            return;
+        }
+        // A transfer can fill the queue of the link, which then drops keepalives.
+        let is_excused = self.is_connected && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
+        if !is_voter || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS)) {
+            self.target = self.next_voter(state, ctx.node);
+            self.is_connected = false;
+        }
+        let Some(voter) = self.target else { return };
+        self.unanswered += usize::from(!is_excused);
+        self.sent_at = Some(now);
+        SiteMessage::Keepalive.send(voter, ctx);
+    }
+
+    /// Each ship has an order of its own, which spreads the ships. Subscribers come first, because the same connection then carries configs.
+    fn next_voter(&self, state: &ClusterState, own: NodeId) -> Option<NodeId> {
+        let ship = state.neighborhood_of(own).map_or(0, |(id, _)| u64::from(id.0));
+        let mut voters = rank(ship, state.voters());
+        voters.sort_by_key(|voter| (state.has_failed(*voter), !state.member(*voter).is_some_and(|member| member.is_subscriber())));
+        let next = voters.iter().position(|voter| Some(*voter) == self.target).map_or(0, |index| index + 1);
+        voters.get(next).or(voters.first()).copied()
+    }
+
+    pub(super) fn handle_ack(&mut self, voter: NodeId) {
+        if self.target == Some(voter) {
+            self.is_connected = true;
+            self.unanswered = 0;
+        } else if self.target.is_some() && !self.is_connected {
+            // The handshake took long. Another keepalive tells the voters which of them has the last word.
+            *self = Uplink { target: Some(voter), ..Uplink::default() };
+        }
+    }
+
+    /// Only this host can open the connection again.
+    pub(super) fn handle_disconnected(&mut self, node: NodeId) {
+        if self.home_voter() == Some(node) {
+            self.is_connected = false;
+            self.sent_at = None;
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! Ships: the hosts of one site behind NAT.
+
+use std::collections::BTreeSet;
+
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::wire::control_operation::ControlOperation;
+
+use super::network::{Network, NodeKind, seconds};
+use super::sites::{has_problem, served, view};
+
+const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
+const ABOARD: [&str; 3] = ["bridge", "engine", "radar"];
+
+/// Three voters, the subscriber `dns` and the host `shore`. Aboard, `bridge` is a subscriber.
+fn cluster() -> Network {
+    let mut net = Network::new();
+    net.settings.control.compact_after_events = 40;
+    net.bootstrap("v1", NodeKind::Voter);
+    for (name, kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("dns", NodeKind::Subscriber), ("shore", NodeKind::Host)] {
+        net.start(name, kind, &["v1"]);
+    }
+    net.run(seconds(4));
+    for name in ABOARD {
+        net.start_in_site(name, if name == "bridge" { NodeKind::Subscriber } else { NodeKind::Host }, &VOTERS, "aurora", true);
+    }
+    for host in ["shore", "engine", "radar"] {
+        net.publish(host, 1, "old");
+    }
+    net.run(seconds(6));
+    assert_serves(&net, "bridge", &["engine", "radar", "shore"]);
+    assert_serves(&net, "dns", &["engine", "radar", "shore"]);
+    net
+}
+
+#[track_caller]
+fn assert_serves(net: &Network, at: &str, hosts: &[&str]) {
+    assert_eq!(Vec::from_iter(served(net, at)), hosts);
+}
+
+fn home_of(net: &Network, host: &str) -> &'static str {
+    let home = view(net, host).home_voter_of(net.node(host));
+    VOTERS.into_iter().find(|voter| net.nodes[*voter].machine.is_some() && Some(net.node(voter)) == home).expect("the host is connected")
+}
+
+#[test]
+fn an_idle_host_aboard_exchanges_only_keepalives_with_one_voter_and_survives_its_failure() {
+    let mut net = cluster();
+    net.publish("shore", 2, "new");
+    net.run(seconds(1));
+    assert_eq!(net.config_text("bridge", "shore").as_deref(), Some("new"));
+    net.captured = Some(Vec::new());
+    net.run(seconds(100));
+    let frames = net.captured.take().unwrap();
+    let peers_ashore = |host: &str| -> Vec<&str> {
+        let ends = frames.iter().flat_map(|frame| [(&frame.from, &frame.to), (&frame.to, &frame.from)]);
+        ends.filter(|(one, _)| *one == host).map(|(_, other)| other.as_str()).filter(|other| !ABOARD.contains(other)).collect()
+    };
+    for host in ABOARD {
+        assert_eq!(peers_ashore(host), [home_of(&net, host); 8]);
+        assert_eq!(view(&net, host).condition, Default::default());
+        assert_eq!(net.machine(host).status().problems, []);
+    }
+
+    let former = home_of(&net, "engine");
+    net.kill(former);
+    net.run_checked(seconds(45), |net| {
+        assert!(!view(net, "engine").condition.degraded);
+        assert_serves(net, "bridge", &["engine", "radar", "shore"]);
+    });
+    let home = net.node(home_of(&net, "engine"));
+    let known: BTreeSet<_> =
+        VOTERS.iter().filter(|voter| **voter != former).map(|voter| view(&net, voter).home_voter_of(net.node("engine"))).collect();
+    assert_eq!(known, BTreeSet::from([Some(home)]));
+}
+
+#[test]
+fn a_ship_works_while_it_is_away_and_returns_with_its_ids_after_a_compaction() {
+    let mut net = cluster();
+    let ids = ABOARD.map(|host| net.node(host));
+    net.cut_site("aurora", true);
+    net.kill("radar");
+    net.run(seconds(5));
+    assert!(!served(&net, "bridge").contains("radar"));
+    net.run(seconds(85));
+    assert_serves(&net, "dns", &["engine", "radar", "shore"]);
+    assert_serves(&net, "bridge", &["engine"]);
+    assert!(has_problem(&net, "engine", ProblemKind::NoQuorum));
+
+    ABOARD.iter().for_each(|host| net.restart(host));
+    net.publish("engine", 2, "at sea");
+    net.publish("shore", 2, "new");
+    for request in 0..60 {
+        net.propose("v1", request, ControlOperation::SwitchGrants { are_on: request % 2 == 1 });
+    }
+    net.run(seconds(30));
+    assert_serves(&net, "dns", &["shore"]);
+    assert_serves(&net, "bridge", &["engine", "radar"]);
+    assert_eq!(net.config_text("bridge", "engine").as_deref(), Some("at sea"));
+    assert!(!view(&net, "bridge").condition.incomplete);
+    assert!(view(&net, "v1").cluster_state.floor() > view(&net, "bridge").cluster_state.position().index);
+
+    net.cut_site("aurora", false);
+    net.run_checked(seconds(15), |net| assert!(["engine", "radar"].iter().all(|host| served(net, "bridge").contains(*host))));
+    assert_serves(&net, "dns", &["engine", "radar", "shore"]);
+    assert_serves(&net, "bridge", &["engine", "radar", "shore"]);
+    assert_eq!(net.config_text("dns", "engine").as_deref(), Some("at sea"));
+    assert_eq!(net.config_text("bridge", "shore").as_deref(), Some("new"));
+    assert_eq!(ABOARD.map(|host| net.node(host)), ids);
+}
