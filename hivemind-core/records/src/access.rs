@@ -17,7 +17,7 @@ use hivemind_types::ids::{Index, NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
-use hivemind_types::wire::feature::FeatureName;
+use hivemind_types::wire::feature::{FeatureName, SITES};
 use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
@@ -50,8 +50,8 @@ pub struct Access<'a> {
     /// Verifies signatures. Only the leader's check of a command has it.
     keys: Option<&'a dyn Keys>,
     are_grants_off: bool,
-    /// All credentials of the cluster. `None` for the node itself.
-    credentials: Option<&'a CredentialTable>,
+    /// The rules of the cluster, and the member that has sent the request. `None` for the node itself.
+    origin: Option<(&'a AccessRules, NodeId)>,
 }
 
 /// Why a request was refused. Nothing was changed.
@@ -92,7 +92,7 @@ fn ways_to(grant: &Grant) -> &'static str {
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None, credentials: None };
+    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None, origin: None };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {
@@ -115,7 +115,8 @@ impl Access<'_> {
 
     /// The rights of another credential. `None` if it is revoked.
     pub(crate) fn of_credential(&self, id: CredentialId) -> Option<Self> {
-        let known = self.credentials?.get(id).filter(|known| known.is_active)?;
+        let (rules, _) = self.origin?;
+        let known = rules.credentials.get(id).filter(|known| known.is_active)?;
         Some(Access { holder: Holder::Credential(id, known.credential), ..*self })
     }
 
@@ -208,6 +209,12 @@ impl<'a> Access<'a> {
             Holder::Member(member) => accepts(member),
             Holder::Credential(..) | Holder::UnknownCredential => false,
         }
+    }
+
+    /// Whether the cluster has queues, and this host has sent the request, with any rights.
+    pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {
+        self.origin
+            .is_none_or(|(rules, node)| rules.has_feature(SITES) && rules.members.get(&node).is_some_and(|member| member.name == *host))
     }
 
     /// Whether the request has this credential. `None`: whether it has none.
@@ -320,18 +327,12 @@ impl AccessRules {
                 // It has no grants, and gets none if they are switched off.
                 Some(known) if known.terms.is_for_monitoring => {
                     let holder = Holder::Credential(known.id, known.credential);
-                    return Some(Access {
-                        holder,
-                        region: &self.region,
-                        are_grants_off: false,
-                        keys: None,
-                        credentials: Some(&self.credentials),
-                    });
+                    return Some(Access { holder, region: &self.region, are_grants_off: false, keys: None, origin: Some((self, node)) });
                 }
                 Some(known) => Holder::Credential(known.id, known.credential),
                 None => Holder::UnknownCredential,
             },
         };
-        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None, credentials: Some(&self.credentials) })
+        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None, origin: Some((self, node)) })
     }
 }

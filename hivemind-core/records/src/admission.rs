@@ -153,11 +153,18 @@ impl RegionState {
             // Runs have limits of their own, and may be needed to free a disk.
             Operation::Runs(command) => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
             Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => self.check_salvage(stream).map_err(denied),
+            Operation::WriteQueued(batch) if !access.is_from_queue_of(&batch.host) => Err(GroupOutcome::Invalid),
+            Operation::WriteQueued(batch) if batch.events.is_empty() && batch.author.len() <= MAX_AUTHOR_BYTES => Ok(()),
+            Operation::WriteQueued(batch) => {
+                batch.check(access).map_err(denied)?;
+                self.admit(&batch.to_write(), max_bytes, access)
+            }
+            Operation::ReportQueue { host, .. } => access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid),
             Operation::Upkeep(_) => Err(GroupOutcome::Invalid),
         }
     }
 
-    fn check_stream_access(&self, operation: &Operation, access: &Access<'_>) -> Result<(), RegionError> {
+    pub(crate) fn check_stream_access(&self, operation: &Operation, access: &Access<'_>) -> Result<(), RegionError> {
         let Some((stream, right)) = operation.needed_right() else { return Ok(()) };
         if host_events::is_own_event(self, operation, access)? {
             return Ok(());

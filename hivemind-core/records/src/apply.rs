@@ -148,6 +148,8 @@ impl RegionState {
             }
             Operation::RestoreLost { stream, entries } => return written(last, self.restore_lost(stream, entries)?),
             Operation::GiveUpLost { stream, revisions } => self.give_up_lost(stream, &revisions, now)?,
+            Operation::WriteQueued(batch) => return written(last.next(), self.write_queued(*batch, now)?),
+            Operation::ReportQueue { host, length } => self.queues.set_length(&host, length, now),
             Operation::Upkeep(Upkeep::Begin(rules)) => self.begin_rules(rules),
             Operation::Upkeep(Upkeep::BeginTerm) => self.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) }),
             Operation::Upkeep(Upkeep::Expire) => self.expire(now)?,

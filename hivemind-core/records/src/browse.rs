@@ -68,7 +68,7 @@ impl Stream {
     }
 
     /// A revision that no record before this moment exceeds, and that all other records do.
-    fn revision_before(&self, moment: Moment) -> Result<Revision, ReadError> {
+    pub(crate) fn revision_before(&self, moment: Moment) -> Result<Revision, ReadError> {
         let is_earlier = |record: &Record| (record.time, record.revision) < moment;
         if self.records.down_from(self.last).next().transpose()?.is_none_or(|last| is_earlier(&last.head)) {
             return Ok(self.last);

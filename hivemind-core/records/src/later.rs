@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::Right;
 use hivemind_types::wire::codec;
@@ -30,6 +31,7 @@ pub use crate::access::{ANONYMOUS, CredentialTie, MemberTie};
 pub use crate::attributes::{Attributes, Entry, SessionId, SessionIdError};
 pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
 pub use crate::entries::{Entries, EntryQuery};
+pub use crate::host_queues::{QueueLength, QueueReport, QueuedBatch, QueuedEvent};
 pub use crate::names::PROTECTED;
 pub use crate::names::SESSIONS_TABLE;
 pub use crate::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
@@ -141,6 +143,17 @@ pub enum LaterCommand {
         /// Whether it can contain the value of a record. Then a purge erases it.
         has_values: bool,
     },
+    /// Appends those events of a host's queue that the region does not have yet. It and the next one need the feature `sites`.
+    ///
+    /// The result is [`RegionResult::Written`], with the number of consecutive events that the region has from the first one on.
+    WriteQueued(QueuedBatch),
+    /// Notes the length of a host's queue.
+    ReportQueue {
+        /// The host that sends the command.
+        host: NodeName,
+        /// Its events for all regions.
+        length: QueueLength,
+    },
 }
 
 impl From<RegionCommand> for Operation {
@@ -227,6 +240,8 @@ fn decode_part(bytes: &[u8], is_step: bool) -> Option<Operation> {
         LaterCommand::Once { step, answer, command } => Operation::Once { step, answer, operation: Box::new(decode_part(&command, true)?) },
         LaterCommand::SaveAnswer { request, answer, has_values } => Operation::SaveAnswer { request, answer, has_values },
         LaterCommand::Transact(transaction, author) => Operation::Transact(transaction, author),
+        LaterCommand::WriteQueued(batch) => Operation::WriteQueued(Box::new(batch)),
+        LaterCommand::ReportQueue { host, length } => Operation::ReportQueue { host, length },
         LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
         LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },
         LaterCommand::GiveUpLost { stream, revisions } => Operation::GiveUpLost { stream, revisions },
@@ -306,6 +321,11 @@ pub enum LaterQuery {
     IsProtected(StreamName),
     /// The newest event of a subject that begins with the name of the asking host. It needs no grant. Answered with [`LaterAnswer::OwnEvent`].
     OwnEvent(Subject),
+    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and the next one need the feature `sites`.
+    Queues,
+    /// The revision that divides the records of a stream into those that arrived before a time, and the others. Answered with
+    /// [`LaterAnswer::Revision`].
+    RevisionBefore(StreamName, Timestamp),
 }
 
 /// The answer to a [`LaterQuery`].
@@ -334,6 +354,10 @@ pub enum LaterAnswer {
     IsProtected(bool),
     /// See [`LaterQuery::OwnEvent`].
     OwnEvent(Option<Arc<Record>>),
+    /// See [`LaterQuery::Queues`].
+    Queues(Vec<QueueReport>),
+    /// See [`LaterQuery::RevisionBefore`]. 0 if no record arrived before the time.
+    Revision(Revision),
 }
 
 /// The records of a stream that no voter can read.
@@ -442,6 +466,14 @@ impl RegionState {
                 self.rights(access, Right::Read, &stream)?;
                 Ok(LaterAnswer::IsProtected(self.is_protected_log(&stream)))
             }
+            LaterQuery::Queues => Ok(LaterAnswer::Queues(self.queue_reports())),
+            LaterQuery::RevisionBefore(stream, time) => {
+                self.rights(access, Right::Read, &stream)?;
+                self.check_log_access(&stream, access)?;
+                let stream = self.stream(&stream)?;
+                let revision = stream.revision_before((time, Revision(0)))?;
+                Ok(LaterAnswer::Revision(if stream.records.len() == 0 { Revision(0) } else { revision }))
+            }
             LaterQuery::OwnEvent(subject) => self.own_event(&subject, access).map(LaterAnswer::OwnEvent),
             LaterQuery::Transact(transaction) => {
                 self.check_transaction_access(&transaction, access)?;
@@ -495,6 +527,15 @@ mod tests {
             "LaterAnswer::Losses",
         ];
         let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature records-3"));
+        let added = [
+            "LaterCommand::WriteQueued",
+            "LaterCommand::ReportQueue",
+            "LaterQuery::Queues",
+            "LaterQuery::RevisionBefore",
+            "LaterAnswer::Queues",
+            "LaterAnswer::Revision",
+        ];
+        let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature sites"));
         format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();
     }
 }

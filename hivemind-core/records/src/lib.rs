@@ -29,6 +29,7 @@ mod file_jobs;
 pub mod fuzzing;
 mod history;
 mod host_events;
+mod host_queues;
 mod key_rights;
 pub mod later;
 mod lease;
@@ -38,6 +39,7 @@ mod pending;
 mod protection;
 mod query;
 pub mod query_queue;
+mod queued_writes;
 mod record;
 mod record_chunk;
 mod record_map;
@@ -163,6 +165,7 @@ pub struct RegionState {
     /// See [`LaterCommand::ProtectLog`].
     protected_logs: OrdSet<StreamName>,
     receipts: retry::Receipts,
+    queues: host_queues::HostQueues,
     /// What has changed since [`ReplicatedData::take_changes`].
     changes: Vec<RegionTopic>,
     /// `None` on a node without files.
@@ -206,6 +209,7 @@ impl RegionState {
             session_owners: Default::default(),
             protected_logs: OrdSet::new(),
             receipts: Default::default(),
+            queues: Default::default(),
             changes: Vec::new(),
             jobs: None,
         };

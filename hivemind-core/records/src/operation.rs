@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_types::ids::NodeName;
 use hivemind_types::wire::grants::Right;
 use smallvec::SmallVec;
 use smol_str::SmolStr;
 
 use crate::access::CredentialTie;
 use crate::attributes::Entry;
+use crate::host_queues::{QueueLength, QueuedBatch};
 use crate::retry::{RequestKey, RequestStep};
 use crate::session::SessionCommand;
 use crate::transaction::Transaction;
@@ -63,6 +65,8 @@ pub(crate) enum Operation {
     Runs(RunCommand),
     RestoreLost { stream: StreamName, entries: Vec<Entry> },
     GiveUpLost { stream: StreamName, revisions: RevisionSet },
+    WriteQueued(Box<QueuedBatch>),
+    ReportQueue { host: NodeName, length: QueueLength },
     Upkeep(Upkeep),
 }
 
@@ -88,6 +92,8 @@ impl Operation {
             | Operation::ProtectLog { .. }
             | Operation::Once { .. }
             | Operation::SaveAnswer { .. }
+            | Operation::WriteQueued(_)
+            | Operation::ReportQueue { .. }
             | Operation::Purge { .. }
             | Operation::RestoreLost { .. }
             | Operation::GiveUpLost { .. }
@@ -177,6 +183,8 @@ impl Operation {
             | Operation::Session { .. }
             | Operation::Once { .. }
             | Operation::SaveAnswer { .. }
+            | Operation::WriteQueued(_)
+            | Operation::ReportQueue { .. }
             | Operation::Runs(_)
             | Operation::Upkeep(_) => None,
         }

@@ -218,7 +218,7 @@ impl<'a> Records<'a> {
                 return Ok(last);
             }
             if let Some(record) = record {
-                self.push(stream.load(record)?);
+                self.push(stream.load_for_reader(record)?);
             }
             last = Some(candidate);
         }
@@ -237,7 +237,7 @@ impl Stream {
             }
             self.records.check(revision)?;
             if let Some((record, _)) = records.get(&revision)? {
-                found.push(self.load(record)?);
+                found.push(self.load_for_reader(record)?);
             }
         }
         Ok(found.records)
@@ -395,7 +395,7 @@ impl RegionState {
             return Ok(Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false }));
         }
         if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
-            let record = stream.stored(&Subject::prefix(filter.as_str()))?.map(|record| stream.load(record)).transpose()?;
+            let record = stream.stored(&Subject::prefix(filter.as_str()))?.map(|record| stream.load_for_reader(record)).transpose()?;
             return answer(record.into_iter().collect(), false);
         }
         let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };

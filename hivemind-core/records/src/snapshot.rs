@@ -9,6 +9,8 @@
 //!
 //! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream follow the sessions, and then the [`Guarantees`]. In a manifest, a
 //! [`LocalState`] follows each stream, and the list of files also has the damaged ones that the node keeps.
+//!
+//! Once a host has used its queue, which needs the feature `sites`, formats 9 and 10 replace these. The [`HostQueues`] follow the guarantees.
 
 use std::sync::Arc;
 
@@ -28,6 +30,7 @@ use super::store::{FileId, ReadError};
 use super::stream::{LocalState, Stream, StreamManifest};
 use super::{LastAuthor, MAX_BODY_BYTES, RegionState, StreamConfig};
 use crate::RevisionSet;
+use crate::host_queues::HostQueues;
 use crate::operation::Rules;
 use crate::retry::Receipts;
 use crate::session::Sessions;
@@ -35,7 +38,9 @@ use crate::session_owners::SessionOwners;
 use crate::stream::KeyState;
 
 /// The newest version of the format.
-pub const VERSION: u8 = 8;
+pub const VERSION: u8 = 10;
+const QUEUES_VERSION: u8 = 9;
+pub(crate) const PACED_MANIFEST_VERSION: u8 = 8;
 const PACED_VERSION: u8 = 7;
 const SESSIONS_MANIFEST_VERSION: u8 = 6;
 const SESSIONS_VERSION: u8 = 5;
@@ -111,7 +116,8 @@ pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget:
             Rules::First => FIRST_VERSION,
             Rules::Versions => UPGRADED_VERSION,
             Rules::Sessions => SESSIONS_VERSION,
-            Rules::Paced => PACED_VERSION,
+            Rules::Paced if region.queues.is_empty() => PACED_VERSION,
+            Rules::Paced => QUEUES_VERSION,
         };
         bytes.push(version);
         encode_head(region, version, bytes);
@@ -141,6 +147,7 @@ pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mu
         Rules::First | Rules::Versions => MANIFEST_VERSION,
         // A repair can begin before the region has applied the command that begins the new rules.
         Rules::Sessions if !region.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
+        Rules::Sessions | Rules::Paced if region.queues.is_empty() => PACED_MANIFEST_VERSION,
         Rules::Sessions | Rules::Paced => VERSION,
     };
     bytes.push(version);
@@ -148,7 +155,7 @@ pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mu
     encode_head(region, version, bytes);
     for stream in region.streams.values() {
         codec::encode_into(&stream.manifest(), bytes);
-        if version == VERSION {
+        if version >= PACED_MANIFEST_VERSION {
             codec::encode_into(&stream.local_state(), bytes);
         }
     }
@@ -163,7 +170,7 @@ pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError>
 }
 
 fn is_manifest(version: u8) -> bool {
-    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | VERSION)
+    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | PACED_MANIFEST_VERSION | VERSION)
 }
 
 fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
@@ -200,6 +207,9 @@ fn encode_head(region: &RegionState, version: u8, bytes: &mut Vec<u8>) {
         };
         codec::encode_into(&guarantees, bytes);
     }
+    if version >= QUEUES_VERSION {
+        codec::encode_into(&region.queues, bytes);
+    }
 }
 
 fn head(region: &RegionState) -> Head {
@@ -234,6 +244,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
     let (is_paced, removals): (bool, Vec<Removals>) =
         if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
     let guarantees: Guarantees = if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Guarantees::default() };
+    let queues = if version >= QUEUES_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { HostQueues::default() };
     let mut removals = removals.into_iter();
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor(Arc::from(""));
@@ -251,6 +262,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         session_owners: guarantees.session_owners,
         protected_logs: guarantees.protected_logs.into_iter().collect(),
         receipts: guarantees.receipts,
+        queues,
         ..RegionState::new()
     };
     for (number, StreamHead { name, config, last, removed_through, consumers }) in head.streams.iter().enumerate() {
@@ -271,7 +283,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         if is_manifest(version) {
             let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
             stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
-            if version == VERSION {
+            if version >= PACED_MANIFEST_VERSION {
                 let local = take::<LocalState, MAX_HEAD_BYTES>(&mut rest)?;
                 stream.restore_local_state(local).ok_or(SnapshotError::Inconsistent("a malformed list of missing records"))?;
             }
@@ -320,7 +332,8 @@ mod tests {
         hivemind_types::testing::Format::new("region-snapshot-additions", UPGRADED_VERSION)
             .with::<StreamAdditions>("Stream")
             .assert_unchanged();
-        let format = hivemind_types::testing::Format::new("region-snapshot-repairs", VERSION);
+        let format = hivemind_types::testing::Format::new("region-snapshot-repairs", PACED_MANIFEST_VERSION);
         format.with::<Removals>("Removals").with::<LocalState>("LocalState").with::<Guarantees>("Guarantees").assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-queues", VERSION).with::<HostQueues>("Queues").assert_unchanged();
     }
 }

@@ -31,6 +31,7 @@ use super::store::{FileError, Map, ReadError};
 use super::stored::{Newest, StoredRecord};
 use crate::RevisionSet;
 use crate::attributes::{Attributes, Entry};
+use crate::host_queues::QueuedEvent;
 use crate::record_chunk::RecordChunk;
 use crate::record_map::Records;
 pub(crate) use catch_up::{EndPage, RemovalPage};
@@ -178,6 +179,16 @@ impl Stream {
         record.load(end)
     }
 
+    /// Like [`Stream::load`], but a queued event has its original time. Limits and searches need the stored times, which never go back.
+    pub(super) fn load_for_reader(&self, stored: StoredRecord) -> Result<Arc<Record>, FileError> {
+        let queued_at = stored.attributes.flags;
+        let mut record = self.load(stored)?;
+        if !self.config.is_table && queued_at != 0 {
+            Arc::make_mut(&mut record).time = Timestamp(queued_at);
+        }
+        Ok(record)
+    }
+
     /// The versions of a key after a revision, in order.
     pub(super) fn versions_after(
         &self,
@@ -292,6 +303,27 @@ impl Stream {
         }
         self.sweep_after_write(written as usize, now)?;
         Ok(written)
+    }
+
+    /// Like [`Stream::write`], for events that have waited on a host. The stream is a log.
+    pub(super) fn write_queued(
+        &mut self,
+        events: Vec<QueuedEvent>,
+        author: &Arc<str>,
+        last: &mut Revision,
+        now: Timestamp,
+    ) -> Result<(), Fault> {
+        events.iter().try_for_each(|event| self.check(&event.to_record()))?;
+        let count = events.len();
+        for QueuedEvent { subject, body, time } in events {
+            *last = last.next();
+            let record =
+                Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires: None, is_deletion: false };
+            // The clock of the host may be ahead.
+            self.append(record, Some(Attributes { flags: time.min(now).0, ..Attributes::default() }))?;
+        }
+        self.sweep_after_write(count, now)?;
+        Ok(())
     }
 
     pub(super) fn check(&self, record: &NewRecord) -> Result<(), Fault> {

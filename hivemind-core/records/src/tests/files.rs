@@ -209,7 +209,7 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
     check_encoding(Format::new("region-manifest", 6_u8), |name| name != feature::RECORDS_3);
-    check_encoding(Format::new("paced-region-manifest", SNAPSHOT_VERSION), |_| true);
+    check_encoding(Format::new("paced-region-manifest", crate::snapshot::PACED_MANIFEST_VERSION), |_| true);
 }
 
 fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {
