@@ -26,7 +26,7 @@ pub use hivemind_core::{
 #[doc(inline)]
 pub use hivemind_pki::Validity;
 #[doc(inline)]
-pub use hivemind_runtime::enroll::{JoinToken, TokenError, TokenFileError};
+pub use hivemind_runtime::enroll::{JoinToken, OtherSiteError, TokenError, TokenFileError};
 #[cfg(feature = "testing")]
 #[doc(inline)]
 pub use hivemind_runtime::testing;

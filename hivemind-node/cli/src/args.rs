@@ -13,12 +13,13 @@ use crate::cluster::ca::CaSubcommand;
 use crate::cluster::credentials::CredentialSubcommand;
 use crate::cluster::features::FeaturesSubcommand;
 use crate::cluster::grants::GrantsSubcommand;
+use crate::cluster::leaders::LeaderSubcommand;
 use crate::cluster::members::{ListArgs, MemberSubcommand};
 use crate::cluster::timeline::TimelineArgs;
 use crate::cluster::timing::TimingArgs;
 use crate::cluster::tokens::TokenSubcommand;
 use crate::cluster::ui::UiArgs;
-use crate::cluster::voters::{LeaderSubcommand, VotersSubcommand};
+use crate::cluster::voters::VotersSubcommand;
 use crate::commands::run::RunArgs;
 use crate::commands::runs::RunsArgs;
 use crate::commands::serve_commands::ServeCommandsArgs;
@@ -324,7 +325,7 @@ Example:
         #[command(subcommand)]
         subcommand: Option<VotersSubcommand>,
     },
-    /// Manage the leader of the Raft group
+    /// Move the leader of the cluster or of a region
     Leader {
         /// The selected subcommand.
         #[command(subcommand)]

@@ -25,8 +25,8 @@ use std::process::ExitCode;
 pub use self::args::Cli;
 use self::args::CliSubcommand;
 use self::cluster::ca::CaSubcommand;
-use self::cluster::voters::{LeaderSubcommand, VotersSubcommand};
-use self::cluster::{ca, credentials, events, features, grants, history, members, problems, status, timing, tokens, voters};
+use self::cluster::voters::VotersSubcommand;
+use self::cluster::{ca, credentials, events, features, grants, history, leaders, members, problems, status, timing, tokens, voters};
 use self::commands::{run, runs, serve_commands, signing_key};
 use self::connection::client::ApiClient;
 use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
@@ -135,9 +135,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             Some(VotersSubcommand::Add { name }) => voters::add(&client()?, name, printer).await,
             Some(VotersSubcommand::Remove { name }) => voters::remove(&client()?, name, printer).await,
         },
-        CliSubcommand::Leader { subcommand: LeaderSubcommand::Transfer { name } } => {
-            voters::transfer_leadership(&client()?, name.as_ref(), printer).await
-        }
+        CliSubcommand::Leader { subcommand } => leaders::run(&client()?, subcommand, printer).await,
         CliSubcommand::History { name } => history::history(&client()?, name, printer).await,
         CliSubcommand::Leave { name, yes } => members::leave(&client()?, name.as_ref(), *yes, printer).await,
         CliSubcommand::Evict { name, keep_token, yes } => members::evict(&client()?, name, *keep_token, *yes, printer).await,

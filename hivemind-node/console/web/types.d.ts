@@ -73,6 +73,7 @@ interface JoinToken {
   grants: string[];
   expires_ms: number;
   ephemeral?: boolean;
+  site?: string;
   uses_left: number;
 }
 interface ApiCredential {
@@ -90,6 +91,14 @@ interface Voters {
   leader?: MemberRef;
   groups: { region?: string; has_quorum: boolean; tolerated_failures: number; copies: { member: MemberRef; state: string }[] }[];
   progress?: CopyProgress[];
+  placements?: Placement[];
+}
+interface Placement {
+  region?: string;
+  leader?: MemberRef;
+  leader_site?: string;
+  ship?: string;
+  sites: { site?: string; voters: MemberRef[]; needed: boolean }[];
 }
 interface CopyProgress {
   region: string;

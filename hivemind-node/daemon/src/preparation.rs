@@ -87,6 +87,9 @@ async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Opti
         Ok(token) => token,
         Err(error) => return Ok(Attempt::Waiting(error.to_string())),
     };
+    if let Err(error) = token.check_site(loaded.site.as_ref()) {
+        return Ok(Attempt::Waiting(format!("{}: {error}", token_file.display())));
+    }
     let is_unchanged = |refused: &Refused| refused.token == token.line() && refused.settings == loaded.settings;
     if let Some(refused) = refused.as_ref().filter(|refused| is_unchanged(refused) && Instant::now() < refused.retry_at) {
         return Ok(Attempt::Waiting(refused.reason.clone()));
@@ -94,7 +97,7 @@ async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Opti
     let contacts = Contacts::resolve(token.clone(), &loaded.settings.seeds).await;
     sources.peers.clone_from(&contacts.peers);
     // New options would replace the options of an earlier join.
-    let mut options = if loaded.is_kept() { Vec::new() } else { default_options(&sources, &loaded.settings) };
+    let mut options = if loaded.is_kept() { Vec::new() } else { default_options(&sources, &loaded.settings, &token) };
     let voter_role = Assignment::role(VOTER_ROLE);
     let (new, enrolled) = loop {
         let mut with_options = sources.clone();
@@ -147,8 +150,11 @@ async fn attempt(config: &Path, mut sources: SettingsSources, refused: &mut Opti
 }
 
 /// What `hivemind join` would add to the settings.
-fn default_options(sources: &SettingsSources, settings: &NodeSettings) -> Vec<Assignment> {
+fn default_options(sources: &SettingsSources, settings: &NodeSettings, token: &JoinToken) -> Vec<Assignment> {
     let mut options = Vec::new();
+    if let Some(site) = token.site().filter(|_| sources.origin_of("site").is_none()) {
+        options.push(Assignment::new("site", site.as_str()));
+    }
     if settings.roles.is_empty() && settings.voter {
         options.push(Assignment::role(VOTER_ROLE));
     } else if settings.roles.is_empty() && !sources.has_edited_config() {

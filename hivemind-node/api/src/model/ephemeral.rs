@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::actions::GRANT_PATTERN;
 use super::integer::{integer, integer_in};
+use super::placement::SITE_PATTERN;
 use super::tokens::{AdmittedHost, Token, TokenBody};
 
 const MAX_SECONDS: u64 = MAX_FORGET_AFTER.as_secs();
@@ -53,16 +54,20 @@ pub struct TokenOptions {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
     #[schemars(range(min = 1, max = MAX_SECONDS))]
     pub forget_after_s: Option<u64>,
+    /// The site of all hosts that it admits. Default: their settings decide.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = SITE_PATTERN))]
+    pub site: Option<String>,
 }
 
 impl From<TokenBody> for TokenOptions {
     fn from(body: TokenBody) -> Self {
         let TokenBody { label, roles, publishes, subscribes, voter, grants, ttl_s, uses } = body;
-        TokenOptions { label, roles, publishes, subscribes, voter, grants, ttl_s, uses, ephemeral: false, forget_after_s: None }
+        TokenOptions { label, roles, publishes, subscribes, voter, grants, ttl_s, uses, ephemeral: false, forget_after_s: None, site: None }
     }
 }
 
-/// A join token or an admitted host, and whether it is ephemeral.
+/// A join token or an admitted host, whether it is ephemeral, and its fixed site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[schemars(rename = "{T}Detail")]
@@ -76,12 +81,21 @@ pub struct MaybeEphemeral<T> {
     /// An ephemeral host that has been down for this many seconds is forgotten.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forget_after_s: Option<u64>,
+    /// The only site for which the host, or each host of the token, is admitted. Missing: any site.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
 }
 
 impl<T> MaybeEphemeral<T> {
     /// An item that is ephemeral if it has the time `forget_after`.
     pub fn new(item: T, forget_after: Option<Duration>) -> Self {
-        MaybeEphemeral { item, ephemeral: forget_after.is_some(), forget_after_s: forget_after.map(|time| time.as_secs()) }
+        MaybeEphemeral { item, ephemeral: forget_after.is_some(), forget_after_s: forget_after.map(|time| time.as_secs()), site: None }
+    }
+
+    /// The same item with a fixed site.
+    #[must_use]
+    pub fn with_site(self, site: Option<String>) -> Self {
+        MaybeEphemeral { site, ..self }
     }
 }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::members::{MemberRef, Voters};
+use super::placement::Placement;
 use super::regions::Region;
 
 /// The voters of the cluster, and the state of all Raft groups.
@@ -11,7 +12,7 @@ pub struct VoterReport {
     /// The voters of the cluster.
     #[serde(flatten)]
     pub list: Voters,
-    /// The control plane, the region `global`, and the other regions.
+    /// The control plane, the region `global`, and the other regions, except those on other ships.
     #[serde(default)]
     pub groups: Vec<VoterGroup>,
 }
@@ -68,7 +69,7 @@ pub struct RegionReport {
     /// The region and its hosts.
     #[serde(flatten)]
     pub region: Region,
-    /// What its voters have answered. Missing if the region was created during the request.
+    /// What its voters have answered. Missing if the region is on another ship, or was created during the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<VoterGroup>,
 }
@@ -84,7 +85,7 @@ pub struct CanStop {
     pub reasons: Vec<String>,
 }
 
-/// A report about voters or a region, with the transfers and repairs that are going on.
+/// A report about voters or a region, with the transfers and repairs that are going on, and the sites of the voters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "{T}WithProgress")]
 #[non_exhaustive]
@@ -95,12 +96,15 @@ pub struct WithProgress<T> {
     /// The copies that are not whole. Empty without the feature `records-3`.
     #[serde(default)]
     pub progress: Vec<CopyProgress>,
+    /// The sites and the leader of each group.
+    #[serde(default)]
+    pub placements: Vec<Placement>,
 }
 
 impl<T> WithProgress<T> {
-    /// Adds the progress to a report.
-    pub fn new(report: T, progress: Vec<CopyProgress>) -> Self {
-        WithProgress { report, progress }
+    /// Adds the progress and the placements to a report.
+    pub fn new(report: T, progress: Vec<CopyProgress>, placements: Vec<Placement>) -> Self {
+        WithProgress { report, progress, placements }
     }
 }
 

@@ -21,6 +21,7 @@ mod integer;
 mod located;
 mod member_history;
 mod members;
+mod placement;
 mod problems;
 mod prometheus;
 mod protection;
@@ -71,6 +72,7 @@ pub use members::{
     DownHost, DownHosts, FailedHost, FailedHosts, LocatedMembers, Member, MemberPage, MemberRef, MemberState, Members, Neighborhood,
     Neighborhoods, Voter, VoterOverride, Voters, VotingStatus,
 };
+pub use placement::{Placement, SiteBody, SiteResult, SiteVoters};
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
 pub use protection::{LeftOut, LogProtection, Permitted};

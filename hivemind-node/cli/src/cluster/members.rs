@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
     ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, Located, LocatedMembers,
-    MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status,
-    VotingStatus,
+    MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, SiteBody,
+    SiteResult, Status, VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
@@ -21,7 +21,7 @@ use super::credentials::{GrantChanges, describe, note_unconfirmed};
 use super::host_versions::HostVersions;
 use super::id_prefix::short_id;
 use super::role_list::{EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions};
-use super::tokens::{ephemeral_cell, unknown_role_warnings};
+use super::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::error::CliError;
@@ -52,7 +52,7 @@ pub enum MemberSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Change what a host may do: its roles, whether it may become a voter, and its access to records. Its settings decide what it does of that
+    /// Change what a host may do: its roles, its site, whether it may vote, and its access to records. Its settings decide what it does of that
     #[command(
         after_help = "Example:\n  hivemind member set web1 --roles host,dns_processor\n  hivemind member set web1 --grant 'write global/orders'"
     )]
@@ -72,6 +72,12 @@ pub enum MemberSubcommand {
         /// Whether it may become a voter. Default: no change
         #[arg(long, value_name = "true|false", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
         voter: Option<bool>,
+        /// The only site in which it may be. Default: no change
+        #[arg(long, value_name = "NAME", value_parser = SiteName::new)]
+        site: Option<SiteName>,
+        /// Let its settings choose any site
+        #[arg(long, conflicts_with = "site")]
+        any_site: bool,
         #[command(flatten)]
         grants: GrantChanges,
     },
@@ -96,9 +102,18 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &MemberSubcommand, print
         MemberSubcommand::List(args) => list(client, args, printer).await,
         MemberSubcommand::Show { name } => show(client, name, printer).await,
         MemberSubcommand::Delete { name, yes } => evict(client, name, true, *yes, printer).await,
-        MemberSubcommand::Set { name, roles, regions, no_regions, voter, grants } => {
+        MemberSubcommand::Set { name, roles, regions, no_regions, voter, site, any_site, grants } => {
             let regions = if *no_regions { Some(&[][..]) } else { regions.as_deref() };
-            set(client, name, (roles.as_deref(), regions), *voter, grants, printer).await
+            let changes_permissions = roles.is_some() || regions.is_some() || voter.is_some() || !grants.is_empty();
+            match (changes_permissions, site.is_some() || *any_site) {
+                (true, false) => set(client, name, (roles.as_deref(), regions), *voter, grants, printer).await,
+                (false, true) => set_site(client, name, site.as_ref(), printer).await,
+                // These are two changes, and one could fail after the other.
+                (true, true) => Err(CliError::Usage("change the site in a command of its own".to_owned())),
+                (false, false) => {
+                    Err(CliError::Usage("nothing to change: pass --roles, --regions, --voter, --grant, --revoke or --site".to_owned()))
+                }
+            }
         }
     }
 }
@@ -336,9 +351,6 @@ async fn set(
     changes: &GrantChanges,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    if roles.is_none() && regions.is_none() && voter.is_none() && changes.is_empty() {
-        return Err(CliError::Usage("nothing to change: pass --roles, --regions, --voter, --grant or --revoke".to_owned()));
-    }
     let host = if changes.is_empty() && roles.is_none() && regions.is_none() {
         None
     } else {
@@ -373,6 +385,20 @@ async fn set(
     printer.note(&format!(
         "{name} uses this within some seconds, as far as its settings say so. If you changed them after its last start, restart its daemon"
     ));
+    Ok(())
+}
+
+async fn set_site(client: &ApiClient, name: &NodeName, site: Option<&SiteName>, printer: &Printer) -> Result<(), CliError> {
+    let warning = new_site_warning(client, site, "set the site again").await?;
+    let result: SiteResult = client.post(&format!("/api/v1/members/{name}/site"), &SiteBody::new(site.map(ToString::to_string))).await?;
+    printer.result(&result, |result| match &result.site {
+        Some(site) => format!("{name} is admitted only for the site {site}\n"),
+        None => format!("{name} may be in any site\n"),
+    })?;
+    if let Some(site) = site {
+        printer.note(&format!("unless it has that setting, set `site = \"{site}\"` on {name}, and restart its daemon"));
+    }
+    warning.iter().for_each(|warning| printer.note(warning));
     Ok(())
 }
 

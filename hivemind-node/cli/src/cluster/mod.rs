@@ -10,6 +10,7 @@ pub(crate) mod grants;
 pub(crate) mod history;
 mod host_versions;
 pub(crate) mod id_prefix;
+pub(crate) mod leaders;
 mod leftovers;
 pub(crate) mod members;
 pub(crate) mod problems;

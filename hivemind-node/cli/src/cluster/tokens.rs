@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, TokenDetails, TokenOptions};
+use hivemind_api::model::{
+    LocatedMembers, MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, TokenDetails, TokenOptions,
+};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::ids::SectionKind;
 use hivemind_core::role::RoleDescriptor;
@@ -13,15 +15,16 @@ use hivemind_core::wire::command::MAX_TOKEN_TTL;
 use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, MAX_FORGET_AFTER, MIN_FORGET_AFTER};
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::ROLES;
 use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_PORT, DNS_ROLE, HOST_ROLE, VOTER_ROLE};
 use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{find_by_prefix, short_id};
-use super::role_list::{EPHEMERAL, REGIONS, region_of, regions_in, roles_in, table_with_regions};
+use super::role_list::{EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::fetch_members;
+use crate::connection::pagination::{fetch_all, fetch_members};
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::Printer;
@@ -60,6 +63,9 @@ pub struct TokenArgs {
     /// Regions in which nodes may take part, separated by commas. Default: only `global`
     #[arg(long, value_name = "REGION", value_delimiter = ',', value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
+    /// Site of the nodes, which they take from the token. Default: their settings decide
+    #[arg(long, value_name = "NAME", value_parser = SiteName::new)]
+    pub site: Option<SiteName>,
     /// Section kinds that roles of other programs may publish. Default: any
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = SectionKind::new)]
     pub publishes: Option<Vec<SectionKind>>,
@@ -116,7 +122,8 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
             "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
         return Err(CliError::Usage(message.to_owned()));
     }
-    let warnings = unknown_role_warnings(client, &roles, "create another token").await?;
+    let mut warnings = unknown_role_warnings(client, &roles, "create another token").await?;
+    warnings.extend(new_site_warning(client, args.site.as_ref(), "create another token").await?);
     let kinds = |kinds: &Option<Vec<SectionKind>>| kinds.as_ref().map(|kinds| kinds.iter().map(ToString::to_string).collect());
     let mut body = TokenOptions::from(TokenBody {
         label: args.label.to_string(),
@@ -129,6 +136,7 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
         uses: args.uses,
     });
     body.ephemeral = args.ephemeral;
+    body.site = args.site.as_ref().map(ToString::to_string);
     body.forget_after_s = args.forget_after.map(whole_seconds);
     let token: NewToken = client.post("/api/v1/tokens", &body).await?;
     printer.secret(&token, |token| format!("{}\n", token.token))?;
@@ -188,6 +196,19 @@ pub(crate) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], 
     Ok(warnings.collect())
 }
 
+/// A warning if no member is in a site. It may be a typing error, or a new site.
+pub(super) async fn new_site_warning(client: &ApiClient, site: Option<&SiteName>, advice: &str) -> Result<Option<String>, CliError> {
+    let Some(site) = site else { return Ok(None) };
+    let members: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
+    let known: BTreeSet<&str> = members.members.iter().filter_map(|member| member.site.as_deref()).collect();
+    if known.contains(site.as_str()) {
+        return Ok(None);
+    }
+    let hint = closest_match(site.as_str(), known.iter().copied())
+        .map_or_else(|| ".".to_owned(), |nearest| format!("; did you mean `{nearest}`?"));
+    Ok(Some(format!("warning: no member is in the site `{site}` yet{hint} If this is a typing error, {advice}")))
+}
+
 /// The cell in the column [`EPHEMERAL`]. It is empty for a lasting token or host.
 pub(super) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
     detail.forget_after_s.map(|seconds| format!("forget after {}", format_duration(Duration::from_secs(seconds)))).unwrap_or_default()
@@ -210,6 +231,7 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
             token.label.clone(),
             roles,
             regions_in(&token.roles),
+            detail.site.clone().unwrap_or_default(),
             subscribes,
             voter.to_owned(),
             if token.voter { "admin */*".to_owned() } else { token.grants.join(", ") },
@@ -221,7 +243,7 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
     };
     let rows: Vec<_> = tokens.iter().map(row).collect();
     table_with_regions(
-        &["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT", EPHEMERAL],
+        &["ID", "LABEL", "ROLES", REGIONS, SITE, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT", EPHEMERAL],
         rows,
     )
 }

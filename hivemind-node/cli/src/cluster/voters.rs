@@ -1,18 +1,18 @@
-//! `hivemind voters` and `hivemind leader`.
+//! `hivemind voters`.
 
 use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::model::{
-    ActionBody, ActionResult, CanStop, LeaderTransferResult, TransferBody, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport,
-    VotingStatus, WithProgress,
+    ActionBody, ActionResult, CanStop, MemberRef, Placement, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport, VotingStatus,
+    WithProgress,
 };
-use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
 use super::members::{member_name, voting_status_name};
+use super::role_list::{SITE, table_with_regions};
 use crate::cluster::copy_progress::describe_progress;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -44,21 +44,9 @@ pub enum VotersSubcommand {
     },
 }
 
-/// Subcommands of `hivemind leader`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum LeaderSubcommand {
-    /// Transfer leadership to another voter
-    #[command(after_help = "Example:\n  hivemind leader transfer eu2")]
-    Transfer {
-        /// New leader. Default: the voter with the most complete log
-        #[arg(value_parser = NodeName::new)]
-        name: Option<NodeName>,
-    },
-}
-
 pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let report: WithProgress<VoterReport> = client.get("/api/v1/voters").await?;
-    printer.data(&report, |WithProgress { report: VoterReport { list: voters, groups }, progress, .. }| {
+    printer.data(&report, |WithProgress { report: VoterReport { list: voters, groups }, progress, placements, .. }| {
         let row = |voter: &Voter| {
             let is_leader = voters.leader.as_ref().is_some_and(|leader| leader.id == voter.member.id);
             let voter_override = match voter.voter_override {
@@ -69,6 +57,7 @@ pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
             vec![
                 member_name(&voter.member),
                 voter.member.id.clone(),
+                site_of(&voter.member, placements),
                 voting_status_name(voter.voting_status).to_owned(),
                 printer.state(voter.state),
                 if is_leader { "yes" } else { "" }.to_owned(),
@@ -76,13 +65,52 @@ pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
             ]
         };
         let rows: Vec<_> = voters.voters.iter().map(row).collect();
-        let groups: String = groups.iter().map(describe_group).collect();
-        table(&["NAME", "ID", "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows) + "\n" + &groups + &describe_progress(progress)
+        let groups = describe_groups(groups, placements);
+        table_with_regions(&["NAME", "ID", SITE, "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows)
+            + "\n"
+            + &groups
+            + &describe_progress(progress)
     })
 }
 
-/// A line that says how many more failures a group survives, and which voters do not count.
-pub(crate) fn describe_group(group: &VoterGroup) -> String {
+/// The site of a voter. Empty for other members.
+fn site_of(member: &MemberRef, placements: &[Placement]) -> String {
+    let mut sites = placements.iter().flat_map(|placement| &placement.sites);
+    sites.find(|site| site.voters.contains(member)).and_then(|site| site.site.clone()).unwrap_or_default()
+}
+
+/// A line for each group, and one for the leader of each region.
+pub(crate) fn describe_groups(groups: &[VoterGroup], placements: &[Placement]) -> String {
+    let placement_of = |group: &VoterGroup| placements.iter().find(|placement| placement.region == group.region);
+    let lines = groups.iter().map(|group| describe_group(group, placement_of(group)));
+    lines.chain(placements.iter().filter_map(describe_leader)).collect()
+}
+
+fn describe_leader(placement: &Placement) -> Option<String> {
+    let region = placement.region.as_ref()?;
+    if let Some(ship) = &placement.ship {
+        return Some(format!("the region {region} is on the ship {ship}; for its state, run `hivemind region show {region}` there\n"));
+    }
+    let leader = placement.leader.as_ref().map(member_name);
+    Some(match &placement.leader_site {
+        Some(site) => format!("{} leads the region {region}, which prefers the site {site}\n", leader.as_deref().unwrap_or("no voter")),
+        None => format!("{} leads the region {region}\n", leader?),
+    })
+}
+
+/// Says which site's loss would stop a group.
+fn describe_site_loss(placement: &Placement) -> String {
+    let needed = placement.sites.iter().filter(|site| site.needed);
+    let names: Vec<&str> = needed.map(|site| site.site.as_deref().unwrap_or("the hosts without a site")).collect();
+    if names.is_empty() {
+        ", or the loss of any one site".to_owned()
+    } else {
+        format!("; the loss of {} would stop it", names.join(" or "))
+    }
+}
+
+/// A line that says which failures a group survives, and which voters do not count.
+fn describe_group(group: &VoterGroup, placement: Option<&Placement>) -> String {
     let mut line = group.region.as_ref().map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
     line += &match group.tolerated_failures {
         _ if group.copies.is_empty() => " has not started".to_owned(),
@@ -90,6 +118,9 @@ pub(crate) fn describe_group(group: &VoterGroup) -> String {
         1 => " survives 1 more failure".to_owned(),
         failures => format!(" survives {failures} more failures"),
     };
+    if let Some(placement) = placement.filter(|placement| group.has_quorum && !placement.sites.is_empty()) {
+        line += &describe_site_loss(placement);
+    }
     if group.changing && !group.copies.is_empty() {
         line += "; it is changing its voters";
     }
@@ -154,15 +185,4 @@ async fn print_fault_tolerance(client: &ApiClient, printer: &Printer) {
     let tolerated = tolerated.unwrap_or(count.saturating_sub(1) as u64 / 2);
     let hint = if count.is_multiple_of(2) { "; add one more voter to tolerate one more failure" } else { "" };
     printer.note(&format!("voters: {count}, tolerated failures: {tolerated}{hint}"));
-}
-
-pub(crate) async fn transfer_leadership(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {
-    let body = TransferBody { target: name.map(ToString::to_string) };
-    let progress = printer.progress("waiting for the new leader".to_owned());
-    let result: LeaderTransferResult = client.post("/api/v1/leader/transfer", &body).await?;
-    drop(progress);
-    printer.result(&result, |result| match &result.leader {
-        Some(leader) => format!("{} is the leader\n", member_name(leader)),
-        None => "transferred leadership; `hivemind voters list` shows the new leader\n".to_owned(),
-    })
 }

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::copy_progress::describe_progress;
 use crate::cluster::members::member_name;
-use crate::cluster::voters::describe_group;
+use crate::cluster::voters::describe_groups;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::recovery::region_copies;
@@ -127,11 +127,12 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
     let found: WithProgress<RegionReport> = client.get(&path(name)).await?;
-    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, .. }| {
+    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, .. }| {
         let row = |host: &RegionHost| {
-            vec![member_name(&host.member), if host.voter { "yes" } else { "no" }.to_owned(), printer.state(host.state)]
+            let voter = if host.voter { "yes" } else { "no" };
+            vec![member_name(&host.member), voter.to_owned(), printer.state(host.state)]
         };
-        let group = group.as_ref().map(|group| format!("\n{}", describe_group(group))).unwrap_or_default();
+        let group = format!("\n{}", describe_groups(group.as_slice(), placements));
         table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress)
     })?;
     note_missing_hosts(&found.report.region, printer);

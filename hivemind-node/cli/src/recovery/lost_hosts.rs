@@ -7,6 +7,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, RolePermissions};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
+use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_runtime::{JoinTokenRequest, NodeHandle};
 use serde::Serialize;
@@ -41,6 +42,7 @@ pub(super) async fn replace_hosts(settings: &NodeSettings, printer: &Printer) ->
 async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>, CliError> {
     wait_until_leader(node).await?;
     let (view, mut hosts) = node.view().zip(node.admitted().await).ok_or_else(|| CliError::refused("the node has stopped; try again"))?;
+    let fixed_sites = node.query(|machine| machine.queries().fixed_sites()).await.ok().flatten().unwrap_or_default();
     let ephemeral = node.query(|machine| machine.queries().ephemeral_hosts()).await.ok().flatten().unwrap_or_default();
     hosts.retain(|host| view.member(view.node).is_some_and(|own| own.key != host.key));
     hosts.sort_by(|one, other| one.info.name.cmp(&other.info.name));
@@ -62,25 +64,31 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
     if !ephemeral.is_empty() {
         printer.note("ephemeral hosts get no command; give their new machines a token of `hivemind token create --ephemeral`");
     }
-    let mut groups: Vec<(NodePermissions, Rejoin)> = Vec::new();
+    let mut groups: Vec<(NodePermissions, Option<&SiteName>, Rejoin)> = Vec::new();
     for host in &hosts {
-        let (permissions, command) = successor_of(host, &view);
-        match groups.iter_mut().find(|(same, rejoin)| *same == permissions && rejoin.command == command) {
-            Some((_, rejoin)) => rejoin.hosts.push(host.info.name.clone()),
-            None => groups.push((permissions, Rejoin { hosts: vec![host.info.name.clone()], command })),
+        let site = fixed_sites.get(&host.key);
+        let (permissions, command) = successor_of(host, site, &view);
+        match groups.iter_mut().find(|(same, same_site, rejoin)| *same == permissions && *same_site == site && rejoin.command == command) {
+            Some((_, _, rejoin)) => rejoin.hosts.push(host.info.name.clone()),
+            None => groups.push((permissions, site, Rejoin { hosts: vec![host.info.name.clone()], command })),
         }
     }
     let mut rejoins = Vec::new();
-    for (permissions, Rejoin { hosts, command }) in groups {
+    for (permissions, site, Rejoin { hosts, command }) in groups {
         let (label, uses) = (Label::new("restore").map_err(CliError::refused)?, u32::try_from(hosts.len()).unwrap_or(u32::MAX));
-        let token = node.create_token(JoinTokenRequest { label, permissions, ttl: TOKEN_TTL, uses }).await.map_err(CliError::refused)?;
+        let request = JoinTokenRequest { label, permissions, ttl: TOKEN_TTL, uses };
+        let token = match site {
+            Some(site) => node.create_token_for_site(request, site.clone(), None).await,
+            None => node.create_token(request).await,
+        };
+        let token = token.map_err(CliError::refused)?;
         rejoins.push(Rejoin { hosts, command: command.replace("TOKEN", &token.line()) });
     }
     Ok(rejoins)
 }
 
 /// What the successor of a host may do, and its command with `TOKEN` in place of the token.
-fn successor_of(host: &EnrolledKey, view: &View) -> (NodePermissions, String) {
+fn successor_of(host: &EnrolledKey, fixed_site: Option<&SiteName>, view: &View) -> (NodePermissions, String) {
     let (mut permissions, member) = (host.info.permissions.clone(), view.cluster_state.member_by_key(&host.key));
     let roles: Vec<_> = match member {
         Some(member) => member.roles.iter().map(|role| role.name.clone()).collect(),
@@ -94,7 +102,7 @@ fn successor_of(host: &EnrolledKey, view: &View) -> (NodePermissions, String) {
     let is_voter = member.map_or(permissions.voter, |member| member.voter_eligible);
     let mut command = join_command(&Vec::from_iter(roles.iter().map(ToString::to_string)), is_voter);
     let last_known = member.or_else(|| Some(&view.cluster_state.absent_hosts().get(&host.info.name)?.member));
-    if let Some(site) = last_known.and_then(|member| member.site()) {
+    if let Some(site) = fixed_site.map(SiteName::as_str).or_else(|| last_known?.site()) {
         command = format!("{command} --site {site}");
     }
     if last_known.is_some_and(|member| member.is_behind_nat()) {

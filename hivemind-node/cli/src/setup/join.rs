@@ -9,7 +9,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::storage::Identity;
 use hivemind_daemon::joining::{Contacts, lacks_voter_role};
 use hivemind_daemon::roles::{HOST_ROLE, VOTER_ROLE};
-use hivemind_daemon::settings_file::{NodeSettings, SettingsSources};
+use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate, is_ephemeral};
 use hivemind_storage::DataFolderSetup;
 use tokio::time::{Instant, timeout};
@@ -48,7 +48,10 @@ pub struct JoinArgs {
 
 /// Enrolls this host with a join token. Writes its settings file, unless there is one.
 pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer) -> Result<(), CliError> {
-    let contacts = find_contacts(&server.config, args).await?;
+    let token = read_token(args)?;
+    let sources = read_sources(&server.config, args)?;
+    let node_args = with_site_of_token(&args.node, &token, &sources);
+    let contacts = Contacts::resolve(token, &sources.seeds()).await;
     for message in &contacts.unresolved {
         printer.note(message);
     }
@@ -63,12 +66,13 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         seeds: contacts.token.addresses(),
         members: &contacts.peers,
     };
-    let mut new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
+    let mut new_node = NewNode::prepare(&server.config, &node_args, &options, printer)?;
+    contacts.token.check_site(new_node.site()).map_err(|error| CliError::Usage(error.to_string()))?;
     let mut answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
     if new_node.observes_by_default && answer.as_ref().is_err_and(lacks_voter_role) {
         printer.note(&format!("the token does not allow the role {VOTER_ROLE}, so this voter joins without it"));
         options.may_observe = false;
-        new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
+        new_node = NewNode::prepare(&server.config, &node_args, &options, printer)?;
         answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
     }
     answer.map_err(|error| match (CliError::from(error), &args.token_file) {
@@ -80,14 +84,24 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
     new_node.start(args.node.foreground, printer).await
 }
 
-/// The token, and the seeds of the settings and of `--set`.
-async fn find_contacts(config: &Path, args: &JoinArgs) -> Result<Contacts, CliError> {
-    let token = read_token(args)?;
+/// The settings files, with the options of `--set`.
+fn read_sources(config: &Path, args: &JoinArgs) -> Result<SettingsSources, CliError> {
     let mut sources = SettingsSources::read_optional(config)?;
     for option in &args.node.settings {
         sources.set(option.clone());
     }
-    Ok(Contacts::resolve(token, &sources.seeds()).await)
+    Ok(sources)
+}
+
+/// Adds the site that the token fixes, unless the host has one.
+fn with_site_of_token(args: &NewNodeArgs, token: &JoinToken, sources: &SettingsSources) -> NewNodeArgs {
+    let mut args = args.clone();
+    // A new option would replace those of an earlier join. Such a host finds the site in its data folder.
+    let has_joined_before = || EffectiveSettings::of(sources).is_ok_and(|settings| settings.is_kept());
+    if args.site.is_none() && sources.origin_of("site").is_none() {
+        args.site = token.site().filter(|_| !has_joined_before()).cloned();
+    }
+    args
 }
 
 /// Prepares the data folder, and returns the result of the enrollment.

@@ -47,7 +47,12 @@ function tokenTable(signal) {
       ({ id }) => id,
       {
         Token: nameOf,
-        Admits: ({ voter, roles, ephemeral }) => [voter && chips(["voter"]), chips(roleNames(roles)), ephemeral && chips(["ephemeral"])],
+        Admits: ({ voter, roles, ephemeral, site }) => [
+          voter && chips(["voter"]),
+          chips(roleNames(roles)),
+          ephemeral && chips(["ephemeral"]),
+          site && chips([`site ${site}`]),
+        ],
         Grants: ({ voter, grants }) => (voter ? "all" : chips(grants)),
         "Uses left": numberColumn(({ uses_left }) => uses_left),
         Expires: EXPIRY,

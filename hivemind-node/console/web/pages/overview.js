@@ -17,6 +17,43 @@ import { badge, card, heading, pending, tile } from "../widgets.js";
 /** @param {Voters["groups"][number]} group */
 const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, "failure") : "no quorum");
 
+/** @param {{region?: string}} group */
+const groupName = ({ region }) => (region ? `region ${region}` : "cluster");
+
+/** The sites whose loss would stop a group. Empty if there are none. @param {Placement} placement */
+function neededSites({ sites }) {
+  const names = sites.filter(({ needed }) => needed).map(({ site }) => site ?? "the hosts without a site");
+  return names.join(" or ");
+}
+
+/** The note below the failures that a group survives. @param {Voters["groups"][number]} group @param {Placement[]} placements */
+function survivalNote(group, placements) {
+  const placement = placements.find(({ region }) => region === group.region);
+  if (!group.has_quorum || !placement?.sites.length) return `among ${count(group.copies.length, "voter")}`;
+  const needed = neededSites(placement);
+  return needed ? `not the loss of ${needed}` : "or the loss of any one site";
+}
+
+/** @param {Voters} voters */
+function placementCard({ placements = [], leader: clusterLeader }) {
+  const withSites = placements.filter(({ sites }) => sites.length > 0);
+  const rows = table(
+    withSites,
+    ({ region }) => region ?? "",
+    {
+      Group: groupName,
+      Votes: ({ sites }) => sites.map(({ site, voters }) => `${site ?? "no site"}: ${voters.length}`).join(", "),
+      "Stopped by the loss of": (placement) => neededSites(placement) || "no single site",
+      Leader: ({ region, leader, leader_site, ship }) => {
+        const name = ship ? "known only aboard" : ((region ? leader : clusterLeader)?.name ?? "none");
+        return leader_site ? `${name} (prefers ${leader_site})` : name;
+      },
+    },
+    "",
+  );
+  return withSites.length > 0 && card("Votes by site", rows);
+}
+
 /** @param {CopyProgress} copy */
 function progressOf(copy) {
   const fetched = size(copy.fetched_bytes);
@@ -87,7 +124,7 @@ export function overview(signal) {
         tile(
           "Survives",
           weakest ? survives(weakest) : "…",
-          weakest && `among ${count(weakest.copies.length, "voter")}`,
+          weakest && survivalNote(weakest, voters.data?.placements ?? []),
           weakest && !weakest.has_quorum,
         ),
         tile(
@@ -101,6 +138,7 @@ export function overview(signal) {
       failing.length > 0 && card("Failing services", serviceTable(failing, [], "")),
       progressCard(voters.data?.progress ?? []),
       card("Cluster", all ? clusterMap(all, voters.data?.leader?.name) : pending(hosts.members), all && legend(all)),
+      voters.data && placementCard(voters.data),
       h(
         "div.columns",
         {},
@@ -112,7 +150,7 @@ export function overview(signal) {
                 groups,
                 ({ region }) => region ?? "",
                 {
-                  Group: ({ region }) => (region ? `region ${region}` : "cluster"),
+                  Group: groupName,
                   Voters: ({ copies }) =>
                     copies.map(({ member, state }) =>
                       badge(state, `${member.name ?? member.id}${state === "current" ? "" : `: ${state.replace("_", " ")}`}`),

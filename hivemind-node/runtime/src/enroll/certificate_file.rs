@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use hivemind_core::ids::PublicKey;
+use hivemind_core::wire::site::SiteName;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use webpki::EndEntityCert;
@@ -19,6 +20,8 @@ const FILE: &str = "certificate.pem";
 const VOTERS_FILE: &str = "first-voters";
 /// An empty file that exists if the host was admitted by an ephemeral join token.
 const EPHEMERAL_FILE: &str = "ephemeral";
+/// The site that the join token has fixed. It exists until the host starts with a site in its own settings.
+const SITE_FILE: &str = "site";
 
 /// Saves the certificates of an identity. The identity file has the private key.
 pub fn save_certificate(folder: &Path, identity: &NodeIdentity) -> Result<(), CertificateFileError> {
@@ -67,6 +70,22 @@ pub(crate) fn save_ephemeral(folder: &Path, is_ephemeral: bool) -> Result<(), Ce
 /// Whether a data folder belongs to an ephemeral host.
 pub fn is_ephemeral(folder: &Path) -> bool {
     folder.join(EPHEMERAL_FILE).exists()
+}
+
+/// Saves or removes the site that the host has from its join token. Save it before the first certificate.
+pub(crate) fn save_token_site(folder: &Path, site: Option<&SiteName>) -> Result<(), CertificateFileError> {
+    let path = folder.join(SITE_FILE);
+    let saved = match site {
+        Some(site) => atomic_file::replace(&path, site.as_str().as_bytes()),
+        None if path.exists() => atomic_file::remove(&path),
+        None => Ok(()),
+    };
+    saved.map_err(|source| CertificateFileError::Io { path, source })
+}
+
+/// The site that was saved. If the file is damaged, the cluster keeps the host in its site, and a problem names that.
+pub(crate) fn load_token_site(folder: &Path) -> Option<SiteName> {
+    SiteName::new(atomic_file::read_text(&folder.join(SITE_FILE)).ok()?.trim()).ok()
 }
 
 /// Removes the certificate, so that the next start enrolls with a join token.

@@ -2,6 +2,8 @@
 //!
 //! Format: `hm1-`, then base64url (RFC 4648 section 5, without padding) of a version, the fingerprint of the CA, the seed of the token's
 //! key, the number of addresses, the addresses, and a CRC-32 of everything before.
+//!
+//! A token that fixes a site has more before the CRC: whether it is ephemeral, and the length and the name of the site.
 
 use std::fmt;
 use std::io;
@@ -12,6 +14,7 @@ use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
 use hivemind_core::text_file;
+use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -21,9 +24,11 @@ const PREFIX: &str = "hm1-";
 const VERSION: u8 = 1;
 /// The version of a token for ephemeral hosts. It has the same layout, and programs that do not know such hosts refuse it.
 const EPHEMERAL_VERSION: u8 = 2;
+/// The version of a token that fixes a site.
+const SITE_VERSION: u8 = 3;
 /// Maximum number of addresses in a token.
 pub const MAX_TOKEN_ADDRESSES: usize = 4;
-/// Maximum length of a token: 70 bytes and four addresses of 19 bytes, encoded.
+/// Maximum length of a token: 70 bytes, four addresses of 19 bytes, and 30 bytes for a site, encoded.
 const MAX_LINE_LENGTH: usize = 256;
 const CHECKSUM_LENGTH: usize = 4;
 /// The length of a decoded token without addresses.
@@ -75,7 +80,7 @@ pub enum TokenError {
     Checksum,
     /// A newer version of hivemind created the token.
     #[error(
-        "the join token has version {found}, but this program supports up to {EPHEMERAL_VERSION}; install the version that the cluster runs"
+        "the join token has version {found}, but this program supports up to {SITE_VERSION}; install the version that the cluster runs"
     )]
     Version {
         /// Version of the token.
@@ -84,6 +89,14 @@ pub enum TokenError {
     /// The number of addresses is invalid.
     #[error("the join token has no address, or more than {MAX_TOKEN_ADDRESSES}; create a new one")]
     Addresses,
+}
+
+/// The settings of a new host contradict its join token. The token was not used.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("the join token is for the site {fixed}, but this host has the site {own}; omit or correct its site, or use a token for {own}")]
+pub struct OtherSiteError {
+    fixed: SiteName,
+    own: SiteName,
 }
 
 /// Everything that a new host needs to join a cluster: a secret, the addresses of voters, and the fingerprint of the cluster's CA.
@@ -97,6 +110,7 @@ pub struct JoinToken {
     /// See [`JoinToken::with_seeds`].
     pub(super) other_members: Vec<SocketAddr>,
     is_ephemeral: bool,
+    site: Option<SiteName>,
 }
 
 impl JoinToken {
@@ -110,7 +124,7 @@ impl JoinToken {
         let mut seed = [0; 32];
         SystemRandom::new().fill(&mut seed).map_err(|_| KeyError::NoRandomness)?;
         let addresses = addresses.iter().copied().take(MAX_TOKEN_ADDRESSES).collect();
-        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral: false })
+        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral: false, site: None })
     }
 
     pub(crate) fn into_ephemeral(self) -> Self {
@@ -120,6 +134,26 @@ impl JoinToken {
     /// Returns whether the hosts that join with this token are ephemeral.
     pub fn is_ephemeral(&self) -> bool {
         self.is_ephemeral
+    }
+
+    pub(crate) fn with_site(self, site: SiteName) -> Self {
+        JoinToken { site: Some(site), ..self }
+    }
+
+    /// Returns the site of the hosts that join with this token, if it fixes one.
+    pub fn site(&self) -> Option<&SiteName> {
+        self.site.as_ref()
+    }
+
+    /// Checks the site in the settings of a new host. A host without one gets that of the token.
+    ///
+    /// # Errors
+    /// [`OtherSiteError`].
+    pub fn check_site(&self, own: Option<&SiteName>) -> Result<(), OtherSiteError> {
+        match self.site().zip(own) {
+            Some((fixed, own)) if fixed != own => Err(OtherSiteError { fixed: fixed.clone(), own: own.clone() }),
+            _ => Ok(()),
+        }
     }
 
     /// Returns the fingerprint of the cluster's CA.
@@ -150,7 +184,12 @@ impl JoinToken {
 
     /// Returns the token as one line of text. The line contains the secret, so it must never be logged.
     pub fn line(&self) -> String {
-        let mut bytes = vec![if self.is_ephemeral { EPHEMERAL_VERSION } else { VERSION }];
+        let version = match self.site {
+            Some(_) => SITE_VERSION,
+            None if self.is_ephemeral => EPHEMERAL_VERSION,
+            None => VERSION,
+        };
+        let mut bytes = vec![version];
         bytes.extend(self.ca_fingerprint.0);
         bytes.extend(self.seed);
         bytes.push(u8::try_from(self.addresses.len()).expect("at most four"));
@@ -166,6 +205,11 @@ impl JoinToken {
                 }
             }
             bytes.extend(address.port().to_be_bytes());
+        }
+        if let Some(site) = &self.site {
+            bytes.push(u8::from(self.is_ephemeral));
+            bytes.push(u8::try_from(site.as_str().len()).expect("the name of a site is short"));
+            bytes.extend(site.as_str().as_bytes());
         }
         bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
         format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes))
@@ -196,7 +240,7 @@ impl JoinToken {
         let bytes = BASE64URL_NOPAD.decode(encoded.as_bytes()).map_err(|_| TokenError::Encoding)?;
         match bytes.first() {
             _ if bytes.len() < MIN_LENGTH => return Err(TokenError::Truncated),
-            Some(&(VERSION | EPHEMERAL_VERSION)) => {}
+            Some(&(VERSION..=SITE_VERSION)) => {}
             Some(&found) => return Err(TokenError::Version { found }),
             None => return Err(TokenError::Truncated),
         }
@@ -213,6 +257,9 @@ impl JoinToken {
             };
             addresses.push(SocketAddr::new(ip, u16::from_be_bytes(remaining.take()?)));
         }
+        let has_site = bytes[0] == SITE_VERSION;
+        let is_ephemeral = if has_site { remaining.take::<1>()? == [1] } else { bytes[0] == EPHEMERAL_VERSION };
+        let site = has_site.then(|| remaining.take_site()).transpose()?;
         let checksum = u32::from_be_bytes(remaining.take()?);
         if !remaining.0.is_empty() || checksum != crc32fast::hash(&bytes[..bytes.len() - CHECKSUM_LENGTH]) {
             return Err(TokenError::Checksum);
@@ -220,7 +267,7 @@ impl JoinToken {
         if !(1..=MAX_TOKEN_ADDRESSES).contains(&addresses.len()) {
             return Err(TokenError::Addresses);
         }
-        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral: bytes[0] == EPHEMERAL_VERSION })
+        Ok(JoinToken { ca_fingerprint, seed, addresses, other_members: Vec::new(), is_ephemeral, site })
     }
 }
 
@@ -241,6 +288,13 @@ impl Remaining<'_> {
         self.0 = remaining;
         Ok(*bytes)
     }
+
+    fn take_site(&mut self) -> Result<SiteName, TokenError> {
+        let [length] = self.take()?;
+        let (name, remaining) = self.0.split_at_checked(length.into()).ok_or(TokenError::Truncated)?;
+        self.0 = remaining;
+        SiteName::new(&String::from_utf8_lossy(name)).map_err(|_| TokenError::Checksum)
+    }
 }
 
 #[cfg(test)]
@@ -250,12 +304,30 @@ mod tests {
     #[test]
     fn the_encoding_of_join_tokens_is_as_released() {
         let addresses = vec!["192.0.2.1:6550".parse().unwrap(), "[fd00::1]:6551".parse().unwrap()];
-        let token =
-            JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses, other_members: Vec::new(), is_ephemeral: false };
+        let token = JoinToken {
+            ca_fingerprint: Fingerprint([1; 32]),
+            seed: [2; 32],
+            addresses,
+            other_members: Vec::new(),
+            is_ephemeral: false,
+            site: None,
+        };
         hivemind_types::testing::Format::new("join-token", VERSION)
             .with_bytes("line", token.line())
             .with_bytes("id", token.id().0)
             .assert_unchanged();
+    }
+
+    #[test]
+    fn the_encoding_of_join_tokens_with_a_site_is_as_released() {
+        let addresses = vec!["[2001:db8::1]:6551".parse().unwrap(); MAX_TOKEN_ADDRESSES];
+        let site = SiteName::new(&"x".repeat(SiteName::MAX_LEN)).unwrap();
+        let line = JoinToken { seed: [2; 32], addresses, ..token() }.into_ephemeral().with_site(site.clone()).line();
+        let parsed = JoinToken::parse(&line).unwrap();
+        assert!(parsed.is_ephemeral());
+        assert_eq!(parsed.site(), Some(&site));
+        assert!((0..line.len()).all(|length| JoinToken::parse(&line[..length]).is_err()));
+        hivemind_types::testing::Format::new("join-token-with-site", SITE_VERSION).with_bytes("line", line).assert_unchanged();
     }
 
     fn token() -> JoinToken {

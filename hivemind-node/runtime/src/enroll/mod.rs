@@ -38,14 +38,14 @@ use rustls::pki_types::CertificateDer;
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
 pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate, save_certificate};
-pub(crate) use certificate_file::{remove_certificate, save_ephemeral};
+pub(crate) use certificate_file::{load_token_site, remove_certificate, save_ephemeral, save_token_site};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
 use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};
 pub(crate) use enrollment_limiter::MAX_CONCURRENT_CONNECTIONS;
 pub(crate) use enrollment_server::EnrollmentServer;
 pub use error::EnrollError;
-pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError};
+pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, OtherSiteError, TokenError, TokenFileError};
 pub use protocol::ClusterStatus;
 use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
 pub(crate) use region_backup::{RemoteFile, RemoteRegion};
@@ -148,6 +148,7 @@ pub async fn enroll(
     let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
     first_voters.save(folder)?;
     save_ephemeral(folder, token.is_ephemeral())?;
+    save_token_site(folder, token.site())?;
     save_certificate(folder, &identity)?;
     drop(storage);
     Ok(identity)

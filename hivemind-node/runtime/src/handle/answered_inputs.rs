@@ -1,5 +1,6 @@
 //! The inputs that the state machine answers at once. Each method fails with [`ReadError::Stopped`] if the node has stopped.
 
+use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput, RegionRecoveryError, SurveyId, SurveyResult};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
@@ -33,6 +34,12 @@ impl NodeHandle {
             InputAnswer::Survey(result) => Ok(result),
             other => unreachable!("the answer to another input: {other:?}"),
         }
+    }
+
+    /// See [`MachineInput::RequestRegionLeader`]. A survey has the answer.
+    pub async fn request_region_leader(&self, group: GroupId, target: NodeId) -> Result<(), ReadError> {
+        let input = Box::new(MachineInput::RequestRegionLeader { group, target });
+        self.requests.send(Request::Input(input)).await.map_err(|_| ReadError::Stopped)
     }
 
     /// See [`MachineInput::PlanRegionRecovery`].

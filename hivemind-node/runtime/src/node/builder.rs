@@ -29,7 +29,7 @@ use super::Node;
 use super::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_aboard};
 use super::error::NodeStartError;
 use super::identity_setup::{
-    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity,
+    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity, site_of_token,
 };
 use super::service_registration::{OfferedServices, Publisher, moved_host_section};
 use super::startup::{
@@ -193,7 +193,8 @@ impl NodeBuilder {
         self
     }
 
-    /// The site of the node: the data centre, zone or ship whose hosts have a fast network between them. Default: none.
+    /// The site of the node: the data centre, zone or ship whose hosts have a fast network between them. Default: the site that its join token fixes,
+    /// or none.
     pub fn site(mut self, site: impl Into<Option<SiteName>>) -> Self {
         self.site = site.into();
         self
@@ -316,7 +317,9 @@ impl NodeBuilder {
     pub async fn start(mut self) -> Result<Node, NodeStartError> {
         let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
         let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
-        if let Some(site) = self.site {
+        let own_site = self.site.clone().or(self.settings.location().map(|location| location.site));
+        let token_site = site_of_token(&self.identity, &location, own_site.as_ref())?.filter(|_| own_site.is_none());
+        if let Some(site) = self.site.or(token_site) {
             self.settings.set_location(Some(&Location::new(site, self.is_behind_nat)));
         }
         let is_aboard = self.settings.location().is_some_and(|location| location.is_behind_nat);
@@ -337,6 +340,10 @@ impl NodeBuilder {
         let prepared = prepare_identity(self.identity, &key, &name, folder.as_ref(), &specs, self.voter, &self.seeds).await?;
         let PreparedIdentity { identity, ca_keys, first_voters, is_ephemeral } = prepared;
         let cluster = check_cluster(&identity, &recovered)?;
+        // From now on the settings decide, also if they lose their site again.
+        if let Some(folder) = folder.as_ref().filter(|_| own_site.is_some()) {
+            crate::enroll::save_token_site(folder, None)?;
+        }
         let bootstrap = if self.bootstrap { Some(ClusterBootstrap { cluster, tag: random_number()? }) } else { None };
         let mut seeds = self.seeds;
         for address in first_voters.addresses.into_iter().map(Seed::from) {

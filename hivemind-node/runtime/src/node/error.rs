@@ -14,7 +14,7 @@ use hivemind_storage::OpenError;
 use hivemind_transport::BindError;
 use thiserror::Error;
 
-use crate::enroll::{EnrollError, TokenFileError};
+use crate::enroll::{EnrollError, OtherSiteError, TokenFileError};
 use crate::handle::NodePublishError;
 
 /// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>` prints its text. The operator `?`
@@ -117,6 +117,9 @@ pub enum NodeStartError {
     /// The node has no certificate and could not obtain one.
     #[error(transparent)]
     Enroll(#[from] EnrollError),
+    /// The join token is for another site.
+    #[error(transparent)]
+    OtherSite(#[from] OtherSiteError),
     /// The CA's key or certificate could not be read or written.
     #[error(transparent)]
     AuthorityFolder(#[from] CertificateFileError),

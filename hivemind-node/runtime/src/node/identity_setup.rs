@@ -7,6 +7,7 @@ use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::keys::Keys;
 use hivemind_core::storage::RecoveredState;
 use hivemind_core::wire::member_info::RoleSpec;
+use hivemind_core::wire::site::SiteName;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_storage::{NodeKey, Storage};
@@ -39,6 +40,28 @@ pub(super) enum FirstCertificate {
     TokenFile(PathBuf),
     /// The node creates a cluster with this CA, and keeps the CA in its data folder.
     NewCluster(Arc<CertificateAuthority>),
+}
+
+/// The site that the join token gives a node, now or at an earlier start. A new node must not have another one as its `own`.
+pub(super) fn site_of_token(
+    source: &IdentitySource,
+    location: &StorageLocation,
+    own: Option<&SiteName>,
+) -> Result<Option<SiteName>, NodeStartError> {
+    if let StorageLocation::Folder(folder) = location
+        && enroll::has_certificate(folder)
+    {
+        return Ok(enroll::load_token_site(folder));
+    }
+    let token = match source {
+        IdentitySource::DataFolder(FirstCertificate::Token(token)) => Some(token.clone()),
+        // The enrollment reports a bad file, after any error of the data folder.
+        IdentitySource::DataFolder(FirstCertificate::TokenFile(path)) => JoinToken::read(path).ok(),
+        _ => None,
+    };
+    let Some(token) = token else { return Ok(None) };
+    token.check_site(own)?;
+    Ok(token.site().cloned())
 }
 
 /// Opens the storage on a blocking thread. A new data folder gets the key of `identity`, or a new one.
@@ -128,6 +151,7 @@ async fn load_or_obtain_certificate(
     if let Some(folder) = folder {
         first_voters.save(folder)?;
         enroll::save_ephemeral(folder, token.is_ephemeral())?;
+        enroll::save_token_site(folder, token.site())?;
         enroll::save_certificate(folder, &identity)?;
     }
     Ok(PreparedIdentity { identity, ca_keys: Some(ca_keys), first_voters, is_ephemeral: token.is_ephemeral() })

@@ -9,7 +9,9 @@ use hivemind_core::keys::hash;
 use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::feature::SITES;
 use hivemind_core::wire::grants::Grants;
+use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::KeyError;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -126,6 +128,31 @@ impl NodeHandle {
         self.propose_creation(ControlOperation::CreateEphemeralToken { id: token.id(), label, permissions, ttl, uses, forget_after })
             .await?;
         Ok(token)
+    }
+
+    /// Creates a join token whose hosts are all in this site. With `forget_after`, they are [ephemeral](Self::create_ephemeral_token). Only
+    /// voters can do this, with the feature `sites`.
+    ///
+    /// # Errors
+    /// [`SecretCreationError`].
+    pub async fn create_token_for_site(
+        &self,
+        request: JoinTokenRequest,
+        site: SiteName,
+        forget_after: Option<Duration>,
+    ) -> Result<JoinToken, SecretCreationError> {
+        let view = self.view().ok_or(SecretCreationError::NotAMember)?;
+        view.cluster_state.require_feature(Some(SITES)).map_err(|refusal| SecretCreationError::NotCommitted(Outcome::Refused(refusal)))?;
+        let token = match forget_after {
+            Some(forget_after) => self.create_ephemeral_token(request, forget_after).await?,
+            None => self.create_token(request).await?,
+        };
+        // Only this function has the secret until the site is fixed, so no host can join without it.
+        match self.propose_creation(ControlOperation::FixTokenSite { id: token.id(), site: site.clone() }).await {
+            Ok(()) => Ok(token.with_site(site)),
+            // A refusal would say that nothing was created.
+            Err(_) => Err(SecretCreationError::NotCommitted(Outcome::OutcomeUnknown)),
+        }
     }
 }
 

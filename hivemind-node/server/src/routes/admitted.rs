@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::response::Response;
 use hivemind_api::model::{
     Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHostDetails, ApiErrorKind, EvictedToken, MaybeEphemeral, MemberRef,
-    MemberState, PermissionsBody, PermissionsResult,
+    MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult,
 };
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::view::View;
@@ -16,7 +16,7 @@ use hivemind_core::wire::ephemeral::refuse_votes;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
-use super::changes::{commit, parse_grants, unconfirmed_voters, view_for_dry_run};
+use super::changes::{choose_site, commit, parse_grants, parse_site, unconfirmed_voters, view_for_dry_run};
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::MEMBER_NAME;
 use super::refusal_error::refusal_error;
@@ -49,18 +49,24 @@ pub(super) const ROUTES: &[Route] = &[
     .path_parameters(&[MEMBER_NAME])
     .optional_json::<PermissionsBody>()
     .handled_by(|request| Box::pin(set_permissions(request))),
+    Operation::voter_change::<SiteResult>("/api/v1/members/{name}/site", "fixSite", "Change the only site for which a host is admitted")
+        .path_parameters(&[MEMBER_NAME])
+        .optional_json::<SiteBody>()
+        .handled_by(|request| Box::pin(fix_site(request))),
 ];
 
 async fn admitted_hosts(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let (hosts, ephemeral) =
         query_as_voter(request, &view, "the admitted hosts", |queries| queries.enrolled_keys().zip(queries.ephemeral_hosts())).await?;
+    let sites = query_as_voter(request, &view, "the admitted hosts", |queries| queries.fixed_sites()).await?;
     let mut hosts: Vec<_> = hosts.into_iter().map(|host| (host.info.name.to_string(), host)).collect();
     hosts.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(hosts, query.after.as_deref(), query.limit);
     let detail = |host: EnrolledKey| {
         let forget_after = ephemeral.get(&host.key).copied();
-        MaybeEphemeral::new(admitted_host(host, request, &view), forget_after)
+        let site = sites.get(&host.key).map(ToString::to_string);
+        MaybeEphemeral::new(admitted_host(host, request, &view), forget_after).with_site(site)
     };
     let body = AdmittedHostDetails::new(page.into_iter().map(detail).collect(), next);
     request.respond(&view, &body)
@@ -159,14 +165,28 @@ pub(super) async fn revoke_token(request: &RequestContext, token: PublicKey, oth
     EvictedToken { id: token.to_string(), usable, other_hosts }
 }
 
+async fn find_host(request: &RequestContext, view: &View, name: &NodeName) -> Result<EnrolledKey, ApiError> {
+    let host = known_hosts(request, view).await?.into_iter().find(|host| host.info.name == *name);
+    host.ok_or_else(|| {
+        ApiError::new(ApiErrorKind::NotFound, format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"))
+    })
+}
+
+async fn fix_site(request: &RequestContext) -> Result<Response, ApiError> {
+    let name = request.name()?;
+    let body: SiteBody = request.body()?;
+    let site = parse_site(body.site.as_deref())?;
+    let view = view_for_dry_run(request).await?;
+    let command = ControlOperation::FixHostSite { key: find_host(request, &view, &name).await?.key, site };
+    view.cluster_state.require_feature(command.required_feature()).map_err(|refusal| refusal_error(request, &refusal))?;
+    choose_site(request, &view, body.site, command).await
+}
+
 async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let PermissionsBody { roles, voter, grants } = request.body()?;
     let view = if request.options.dry_run { view_for_dry_run(request).await? } else { request.view()? };
-    let host = known_hosts(request, &view).await?.into_iter().find(|host| host.info.name == name);
-    let unknown =
-        || ApiError::new(ApiErrorKind::NotFound, format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"));
-    let EnrolledKey { key, info } = host.ok_or_else(unknown)?;
+    let EnrolledKey { key, info } = find_host(request, &view, &name).await?;
     let mut permissions = info.permissions;
     if let Some(roles) = roles {
         if let Some(duplicate) = roles.iter().enumerate().find_map(|(at, role)| roles[..at].contains(role).then_some(role)) {

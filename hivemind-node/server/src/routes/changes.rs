@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, DryRunResult, RevokeResult};
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, DryRunResult, RevokeResult, SiteResult};
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::{Grant, Grants};
+use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::SecretCreationError;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use tokio::time::timeout_at;
@@ -84,6 +85,27 @@ pub(super) fn revoke_result(
     let view = request.view_after_change()?;
     let body = RevokeResult { id, outcome, position: position.to_string(), unconfirmed };
     request.respond(&view, &body)
+}
+
+/// Parses the site of a request body.
+pub(super) fn parse_site(text: Option<&str>) -> Result<Option<SiteName>, ApiError> {
+    text.map(SiteName::new).transpose().map_err(bad_body)
+}
+
+/// Commits a command that chooses `site`, unless the request is a dry run. `checked` is the view with which the caller has checked it.
+pub(super) async fn choose_site(
+    request: &RequestContext,
+    checked: &View,
+    site: Option<String>,
+    command: ControlOperation,
+) -> Result<Response, ApiError> {
+    if request.options.dry_run {
+        return request.respond(checked, &SiteResult::new(site, ActionOutcome::DryRun, checked.cluster_state.position().to_string()));
+    }
+    let position = commit(request, command, "the outcome is unknown; the same request again does no harm").await?;
+    request.app.handle.wait_until_visible(position).await;
+    tracing::info!(name = request.path_parameter(0), ?site, %position, "chose a site over HTTP");
+    request.respond(&*request.view_after_change()?, &SiteResult::new(site, ActionOutcome::Committed, position.to_string()))
 }
 
 /// Parses the grants of a request body.

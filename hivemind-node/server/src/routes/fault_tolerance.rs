@@ -1,11 +1,11 @@
 //! Asks the voters of all Raft groups for their state, and says whether a member can stop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, CanStop, CopyProgress, VoterCopy, VoterCopyState, VoterGroup};
+use hivemind_api::model::{ApiErrorKind, CanStop, CopyProgress, Placement, SiteVoters, VoterCopy, VoterCopyState, VoterGroup};
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
@@ -70,6 +70,9 @@ impl Survey {
 
     /// Whether a member votes in a group. The voters of the cluster must do so in the control plane and in the region `global`.
     pub(super) fn is_voter(&self, group: GroupId, node: NodeId) -> bool {
+        if self.other_ship(group).is_some() {
+            return self.view.cluster_state.regions().get(&group).is_some_and(|region| region.reported.contains(&node));
+        }
         let is_concerned = |other: &GroupId| if group.is_created_region() { *other == group } else { !other.is_created_region() };
         self.groups.contains_key(&group) && self.groups.iter().all(|(other, health)| !is_concerned(other) || health.is_voter(node))
     }
@@ -78,7 +81,7 @@ impl Survey {
         self.groups.keys().filter_map(|group| self.group(*group)).collect()
     }
 
-    /// `None` if the region was created or deleted meanwhile.
+    /// `None` if the region is on another ship, or was created or deleted meanwhile.
     pub(super) fn group(&self, group: GroupId) -> Option<VoterGroup> {
         let health = self.groups.get(&group)?;
         let region = if group == GroupId::CONTROL { None } else { Some(self.region_name(group)?.to_owned()) };
@@ -98,6 +101,51 @@ impl Survey {
             tolerated_failures: health.tolerated_failures() as u64,
             copies: health.hosts().into_iter().map(copy).collect(),
         })
+    }
+
+    pub(super) fn health(&self, group: GroupId) -> Option<&GroupHealth> {
+        self.groups.get(&group)
+    }
+
+    /// The ship that has a region, if this node could not ask the voters for that reason.
+    pub(super) fn other_ship(&self, group: GroupId) -> Option<&str> {
+        let state = &self.view.cluster_state;
+        let region = state.regions().get(&group).filter(|_| !self.groups.contains_key(&group))?;
+        let aboard = region.voters.iter().copied().filter(|voter| state.is_aboard(*voter));
+        state.site_of(aboard.max_by_key(|voter| state.fits_region(*voter, region))?)
+    }
+
+    /// The sites and the leaders of all groups.
+    pub(super) fn placements(&self) -> Vec<Placement> {
+        let groups: BTreeSet<GroupId> = self.groups.keys().chain(self.view.cluster_state.regions().keys()).copied().collect();
+        groups.into_iter().filter_map(|group| self.placement(group)).collect()
+    }
+
+    fn placement(&self, group: GroupId) -> Option<Placement> {
+        let state = &self.view.cluster_state;
+        let health = self.health(group);
+        let mut placement = Placement::default();
+        if group != GroupId::CONTROL {
+            let name = self.region_name(group)?;
+            placement.region = Some(name.to_owned());
+            placement.leader = health.and_then(GroupHealth::leader).map(|leader| member_ref(&self.view, leader));
+            placement.leader_site = state.leader_site(name).map(str::to_owned);
+            placement.ship = self.other_ship(group).map(str::to_owned);
+        }
+        let hosts = health.map(GroupHealth::hosts).or_else(|| Some(state.regions().get(&group)?.voters.clone()))?;
+        let mut by_site: BTreeMap<Option<&str>, Vec<NodeId>> = BTreeMap::new();
+        for &node in &hosts {
+            by_site.entry(state.site_of(node)).or_default().push(node);
+        }
+        if by_site.keys().all(Option::is_none) {
+            return Some(placement);
+        }
+        for (site, nodes) in by_site {
+            let is_needed = health.map_or(nodes.len() * 2 >= hosts.len(), |health| !health.survives_loss_of(&nodes));
+            let voters = nodes.into_iter().map(|node| member_ref(&self.view, node)).collect();
+            placement.sites.push(SiteVoters::new(site.map(str::to_owned), voters, is_needed));
+        }
+        Some(placement)
     }
 
     /// The transfers and repairs of all regions.
@@ -145,6 +193,11 @@ async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
     let view = &survey.view;
     let node = view.cluster_state.member_by_name(&name).ok_or_else(|| unknown_member(view, &name))?.node;
     let mut reasons: Vec<String> = survey.groups.iter().filter_map(|(group, health)| survey.objection(*group, health, node)).collect();
+    for (group, region) in view.cluster_state.regions() {
+        if let Some(ship) = survey.other_ship(*group).filter(|_| region.has_member(node)) {
+            reasons.push(format!("the region {} is on the ship {ship}; ask a host there", region.name));
+        }
+    }
     if survey.groups.is_empty() {
         reasons.push("this host is not a member yet; ask a voter".to_owned());
     }

@@ -26,6 +26,7 @@ mod prometheus_targets;
 mod records;
 mod recovery;
 mod refusal_error;
+mod region_leaders;
 mod region_recovery;
 mod regions;
 mod registry;
@@ -75,6 +76,7 @@ static RESOURCES: &[&[Route]] = &[
     records::sessions::ROUTES,
     records::streams::ROUTES,
     recovery::ROUTES,
+    region_leaders::ROUTES,
     region_recovery::ROUTES,
     regions::ROUTES,
     registry::applications::ROUTES,

@@ -66,7 +66,8 @@ async fn region(request: &RequestContext) -> Result<Response, ApiError> {
         found => found.map(|(group, region)| report(&survey, group, region))?,
     };
     let progress = survey.progress().into_iter().filter(|copy| copy.region == name.as_str());
-    request.respond(&survey.view, &WithProgress::new(report, progress.collect()))
+    let placements = survey.placements().into_iter().filter(|placement| placement.region.as_deref() == Some(name.as_str()));
+    request.respond(&survey.view, &WithProgress::new(report, progress.collect(), placements.collect()))
 }
 
 async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {

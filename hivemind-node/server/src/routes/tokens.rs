@@ -14,14 +14,14 @@ use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions
 use hivemind_core::wire::command::{Refusal, check_token};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, check_ephemeral_token};
-use hivemind_core::wire::feature::HOSTS_2;
+use hivemind_core::wire::feature::{HOSTS_2, SITES};
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::JoinTokenRequest;
 use hivemind_runtime::enroll::JoinToken;
 use tokio::time::timeout_at;
 
-use super::changes::{created, created_or_dry_run, dry_run_result, parse_grants, revoke, revoke_result, view_for_dry_run};
+use super::changes::{created, created_or_dry_run, dry_run_result, parse_grants, parse_site, revoke, revoke_result, view_for_dry_run};
 use super::lists::query_as_voter;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
@@ -53,6 +53,7 @@ async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let (known_tokens, ephemeral) =
         query_as_voter(request, &view, "the join tokens", |queries| queries.tokens().zip(queries.ephemeral_tokens())).await?;
+    let sites = query_as_voter(request, &view, "the join tokens", |queries| queries.token_sites()).await?;
     let token = |TokenInfo { id, token }: TokenInfo| Token {
         id: id.to_string(),
         label: token.label.to_string(),
@@ -66,7 +67,8 @@ async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let detail = |known: TokenInfo| {
         let forget_after = ephemeral.get(&known.id).copied();
-        MaybeEphemeral::new(token(known), forget_after)
+        let site = sites.get(&known.id).map(ToString::to_string);
+        MaybeEphemeral::new(token(known), forget_after).with_site(site)
     };
     let body = TokenDetails::new(known_tokens.into_iter().map(detail).collect());
     request.respond(&view, &body)
@@ -82,7 +84,9 @@ async fn known_tokens(request: &RequestContext, view: &View) -> Result<Vec<Token
 }
 
 async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
-    let TokenOptions { label, roles, publishes, subscribes, voter, grants, ttl_s, uses, ephemeral, forget_after_s, .. } = request.body()?;
+    let TokenOptions { label, roles, publishes, subscribes, voter, grants, ttl_s, uses, ephemeral, forget_after_s, site, .. } =
+        request.body()?;
+    let site = parse_site(site.as_deref())?;
     if forget_after_s.is_some() && !ephemeral {
         return Err(ApiError::new(ApiErrorKind::Conflict, "only ephemeral hosts are forgotten; set `ephemeral`, or omit `forget_after_s`"));
     }
@@ -105,11 +109,16 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
             request.view()?.cluster_state.require_feature(Some(HOSTS_2)).map_err(|refusal| refusal_error(request, &refusal))?;
             check_ephemeral_token(&spec.permissions, forget_after).map_err(|refusal| refusal_error(request, &refusal))?;
         }
+        if site.is_some() {
+            request.view()?.cluster_state.require_feature(Some(SITES)).map_err(|refusal| refusal_error(request, &refusal))?;
+        }
         return dry_run_result(request).await;
     }
-    let result = match forget_after {
-        Some(forget_after) => timeout_at(request.deadline, request.app.handle.create_ephemeral_token(spec, forget_after)).await,
-        None => timeout_at(request.deadline, request.app.handle.create_token(spec)).await,
+    let handle = &request.app.handle;
+    let result = match (site, forget_after) {
+        (Some(site), _) => timeout_at(request.deadline, handle.create_token_for_site(spec, site, forget_after)).await,
+        (None, Some(forget_after)) => timeout_at(request.deadline, handle.create_ephemeral_token(spec, forget_after)).await,
+        (None, None) => timeout_at(request.deadline, handle.create_token(spec)).await,
     };
     let token: JoinToken = created(request, result.ok())?;
     let view = request.view_after_change()?;

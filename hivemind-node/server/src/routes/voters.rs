@@ -30,7 +30,7 @@ pub(super) const ROUTES: &[Route] = &[
     Operation::read::<WithProgress<VoterReport>>(
         "/api/v1/voters",
         "listVoters",
-        "The voters, the leader, and how many failures each Raft group survives",
+        "The voters, the leader, and which failures each Raft group survives",
     )
     .expert(Expert::Voter)
     .handled_by(|request| Box::pin(voters(request))),
@@ -65,7 +65,7 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
         }),
     });
     let list = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(view, leader)), term: machine.term };
-    request.respond(view, &WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress()))
+    request.respond(view, &WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress(), survey.placements()))
 }
 
 async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {
@@ -108,7 +108,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
     request.respond(&view, &transferred)
 }
 
-fn find_member(view: &View, name: &str) -> Result<NodeId, ApiError> {
+pub(super) fn find_member(view: &View, name: &str) -> Result<NodeId, ApiError> {
     let name = NodeName::new(name).map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid member name: {error}")))?;
     view.cluster_state.member_by_name(&name).map(|member| member.node).ok_or_else(|| unknown_member(view, &name))
 }

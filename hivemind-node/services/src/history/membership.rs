@@ -124,7 +124,13 @@ impl Follower<'_> {
         };
         let is_cut_off =
             matches!(event, Event::RestartOverdue { .. }) && matches!(logged.event_and_detail(), Ok((_, Some(EventDetail::CutOff))));
-        let whereabouts = Whereabouts { site: site.map(str::to_owned), is_cut_off };
+        let mut whereabouts = Whereabouts { site: site.map(str::to_owned), is_cut_off, leader_of: None };
+        if matches!(event, Event::FeatureEnabled { .. })
+            && let Ok((_, Some(EventDetail::LeaderSiteChanged { region, site }))) = logged.event_and_detail()
+        {
+            whereabouts.site = site.map(String::from);
+            whereabouts.leader_of = Some(region.to_string());
+        }
         Fact::Committed { position, event: event_json(event, &mut self.names), whereabouts }
     }
 

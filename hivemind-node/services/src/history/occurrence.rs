@@ -59,6 +59,8 @@ pub(super) struct Whereabouts {
     pub(super) site: Option<String>,
     /// Whether the event marks it as cut off.
     pub(super) is_cut_off: bool,
+    /// The region for whose leader the event chooses the site. Such an event has no member.
+    pub(super) leader_of: Option<String>,
 }
 
 /// A successful request of an administrator. It tells the author of a change, which the events of the log do not have.

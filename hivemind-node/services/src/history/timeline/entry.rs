@@ -68,6 +68,10 @@ pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option
 }
 
 fn with_site(described: TimelineEntry, event: &Event, whereabouts: &Whereabouts) -> TimelineEntry {
+    if let Some(region) = &whereabouts.leader_of {
+        let site = whereabouts.site.as_deref().unwrap_or("no site");
+        return TimelineEntry { text: format!("the region {region} prefers {site} for its leader"), ..described };
+    }
     let mut text = match event {
         Event::RestartOverdue { member } if whereabouts.is_cut_off => format!("{} is cut off from the voters", name(member)),
         Event::Restarted { member } if whereabouts.site.is_some() => format!("{} is back after a restart or a lost link", name(member)),
