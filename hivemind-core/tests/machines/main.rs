@@ -46,5 +46,6 @@ mod ships;
 mod sites;
 mod timing;
 mod unknown_data;
+mod vote_spread;
 mod voter_survey;
 mod write_costs;

@@ -123,7 +123,7 @@ async fn every_operation_matches_the_openapi_document() {
             let path =
                 if method == "post" && !path.ends_with("/backup") && !is_of_records && !is_of_runs { path + "?dry_run=true" } else { path };
             let response = send_request(cluster.at, &method.to_uppercase(), &path, &[admin[0], JSON], body).await;
-            if path.contains("/features/none/") || path.contains("/members/web1/permissions") {
+            if path.contains("/features/none/") || path.contains("/members/web1/permissions") || path.contains("/members/web1/site") {
                 // No feature has this name, and this cluster admits all hosts.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound);
                 continue;
@@ -158,8 +158,8 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(response.problem(), ApiErrorKind::Conflict);
                 continue;
             }
-            if path.contains("/regions/") && method != "get" {
-                // The region `global` cannot be created, deleted or recovered.
+            if path.contains("/regions/") && method != "get" && !path.contains("/leader/site") {
+                // The region `global` cannot be created, deleted or recovered, and no other voter can lead it.
                 assert_eq!(response.status / 100, 4, "{path}: {response:?}");
                 continue;
             }
@@ -207,7 +207,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 149);
+    assert_eq!(operations, 152);
 }
 
 #[test]

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, SectionKind};
-use hivemind_core::wire::access::{NodePermissions, RolePermissions};
+use hivemind_core::wire::access::{Label, NodePermissions, RolePermissions};
 use hivemind_node::certificates::CertificateAuthority;
 use hivemind_node::{
-    InstalledRole, JoinError, JoinToken, MembershipError, Node, NodeName, NodeStartError, Section, Seed, Service, ServiceInstance,
-    ServiceSection, Services, View,
+    InstalledRole, JoinError, JoinToken, JoinTokenRequest, MembershipError, Node, NodeName, NodeStartError, Section, Seed, Service,
+    ServiceInstance, ServiceSection, Services, SiteName, View,
 };
 use hivemind_test_support::cluster::{Cluster, in_folder};
 use hivemind_test_support::wait::within;
@@ -33,6 +33,34 @@ fn watch_services() -> (impl Into<InstalledRole>, watch::Receiver<Vec<ServiceIns
         Ok::<(), std::io::Error>(())
     };
     (Services::new(send), receiver)
+}
+
+#[tokio::test]
+async fn a_node_is_in_the_site_that_its_token_fixes() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = Cluster::with_enrollment(Duration::from_hours(24)).await;
+    let [oslo, rome] = ["oslo", "rome"].map(|site| SiteName::new(site).unwrap());
+    let request = JoinTokenRequest {
+        label: Label::new("oslo").unwrap(),
+        permissions: NodePermissions::default(),
+        ttl: Duration::from_hours(1),
+        uses: 2,
+    };
+    let token = cluster.voter.handle().create_token_for_site(request, oslo.clone(), None).await.unwrap();
+    let node = |name| in_folder(&folder.path().join(name), name);
+    let refused = node("web0").token(token.clone()).site(rome.clone()).start().await;
+    assert!(matches!(refused, Err(NodeStartError::OtherSite(_))));
+    // Only the first start has the token.
+    for builder in [node("web1").token(token.clone()), node("web1")] {
+        let web1 = within("web1 starts", builder.start()).await.unwrap();
+        let location = web1.handle().query(|machine| machine.settings().location()).await.unwrap();
+        assert_eq!(location.unwrap().site, oslo);
+        web1.stop().await;
+    }
+    // The settings change between the enrollment and the join.
+    hivemind_node::enroll::enroll(&folder.path().join("web2"), &token, &NodeName::new("web2").unwrap(), &[], false).await.unwrap();
+    let web2 = within("web2 starts", node("web2").site(rome).start()).await.unwrap();
+    within("web2 joins in oslo", web2.handle().wait_for_view(|view| view.site() == Some("oslo"))).await.unwrap();
 }
 
 #[tokio::test]
