@@ -15,6 +15,7 @@ use super::other_voters::OtherVoters;
 use super::output::ControlOutput;
 use super::proposal_checks::{ended_membership, refusal};
 use super::region_planner::RegionPlanner;
+use super::state::member_updates;
 use super::uptimes::Uptimes;
 use super::voter_planner::{Step, VoterPlanner};
 use crate::context::Context;
@@ -270,7 +271,8 @@ impl Leader {
         let mut failed: BTreeSet<NodeId> = review.failed.iter().map(|member| member.suspect).collect();
         if let Some(state) = group.state() {
             let suspects = self.failure_reports.suspects(state);
-            failed.extend(state.cluster_state.failed().filter(|node| state.cluster_state.is_cut_off(*node)));
+            // Only its own site can report a member, and that may be cut off too. So the mark counts without reports.
+            failed.extend(state.cluster_state.failed().filter(|node| state.cluster_state.site_of(*node).is_some()));
             self.downtimes.update(state, &suspects, ctx.now.time);
             self.uptimes.update(&state.cluster_state, &suspects, ctx.now.time);
         }
@@ -392,8 +394,7 @@ impl Leader {
         let mut any = false;
         for FailedMember { suspect, reporters } in failed {
             let stays = ctx.settings.has_bug(InjectedBug::FailedMembersStay);
-            let needs_mark =
-                group.state().is_some_and(|state| state.cluster_state.stays_when_down(suspect) && !state.cluster_state.has_failed(suspect));
+            let needs_mark = group.state().is_some_and(|state| member_updates::lacks_failure_mark(&state.cluster_state, suspect));
             let command = match needs_mark {
                 true => ControlOperation::AnnounceRestart { node: suspect, grace: Duration::ZERO },
                 false => ControlOperation::Leave { node: suspect, reason: LeaveReason::Failed { reporters } },

@@ -192,11 +192,13 @@ fn the_region_of_a_ship_stays_aboard() {
         net.cut_link("a1", host, false);
         net.run_checked(seconds(70), |net| assert_eq!(votes(net), before));
     }
-    net.cut_site("x", false);
 
-    // A voter that has really failed is replaced aboard.
+    // A voter that fails during the next voyage is replaced afterwards.
+    net.cut_site("x", true);
     net.kill("x3");
-    net.run(seconds(180));
+    net.run(seconds(150));
+    net.cut_site("x", false);
+    net.run(seconds(150));
     assert_eq!(Vec::from_iter(voters(&net, "a1")), ["x1", "x2", "x4"]);
 
     net.set_site("x2", Some("misspelt"));

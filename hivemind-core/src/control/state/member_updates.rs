@@ -15,6 +15,11 @@ use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::FeatureName;
 use crate::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
 
+/// Whether a voter or learner that has failed must still be marked. It may have failed while its site was cut off.
+pub(in crate::control) fn lacks_failure_mark(cluster_state: &ClusterState, node: NodeId) -> bool {
+    cluster_state.stays_when_down(node) && (!cluster_state.has_failed(node) || cluster_state.is_cut_off(node))
+}
+
 /// Announces a restart. Without a grace period, a voter or learner counts as failed at once, although it stays a member.
 pub(super) fn announce_restart(cluster_state: &ClusterState, node: NodeId, grace: Duration, now: Timestamp) -> Decision {
     cluster_state.require_member(node)?;
@@ -24,7 +29,7 @@ pub(super) fn announce_restart(cluster_state: &ClusterState, node: NodeId, grace
         });
     }
     if grace.is_zero() && cluster_state.stays_when_down(node) {
-        return Ok((!cluster_state.has_failed(node)).then_some(Event::RestartOverdue { node }));
+        return Ok(lacks_failure_mark(cluster_state, node).then_some(Event::RestartOverdue { node }));
     }
     let grace_ms = u64::try_from(grace.as_millis()).expect("the grace period is at most an hour");
     let until = Timestamp(now.0.saturating_add(grace_ms));

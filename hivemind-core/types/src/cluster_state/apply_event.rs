@@ -71,8 +71,11 @@ impl ClusterState {
         {
             return self.apply_timing_detail(event, detail);
         }
-        self.update_ties(event);
-        self.update_absent_hosts(event, time);
+        // A voter that was cut off before its failure was known has been down since then.
+        if !matches!(event, Event::RestartOverdue { node } if self.is_cut_off(*node)) {
+            self.update_ties(event);
+            self.update_absent_hosts(event, time);
+        }
         match event {
             Event::Joined { member, neighborhood, supersedes, listed } => self.member_joined(member, *neighborhood, *supersedes, listed),
             Event::Left { node, reason: _, listed } => self.member_left(*node, listed),
