@@ -46,6 +46,25 @@ fn the_three_things_to_try_work() {
 }
 
 #[test]
+fn a_site_and_a_ship_serve_their_own_hosts_while_their_links_are_cut() {
+    let mut lite = Lite::start(&["--demo", "--sites"]);
+    let [oslo, bergen, aurora] = ["dns1", "dns2", "dns3"].map(|name| lite.dns(name));
+    resolve_until(bergen, "web.near.hive A", &["127.0.1.2"]);
+    resolve_until(oslo, "web.service.hive A", &["127.0.1.1", "127.0.1.2"]);
+
+    lite.type_and_expect("isolate bergen aurora", "isolated bergen, aurora");
+    wait_for(&mut lite, "members --site bergen", "cut off");
+    wait_for(&mut lite, "history web2", "is cut off from the voters");
+    for (dns, own) in [(oslo, "127.0.1.1"), (bergen, "127.0.1.2"), (aurora, "127.0.1.3")] {
+        resolve_until(dns, "web.service.hive A", &[own]);
+    }
+
+    lite.type_and_expect("heal", "healed");
+    resolve_until(oslo, "web.service.hive A", &["127.0.1.1", "127.0.1.2"]);
+    lite.quit();
+}
+
+#[test]
 fn the_features_of_the_readme_work_at_the_prompt_and_after_a_restart() {
     let data = tempfile::tempdir().unwrap();
     let arguments = ["--demo", "--data-dir", data.path().to_str().unwrap()];

@@ -58,6 +58,7 @@ mod service_sources;
 mod services;
 mod sessions;
 mod settings;
+mod site_setting;
 mod site_votes;
 mod slow_answers;
 mod stalled_clients;

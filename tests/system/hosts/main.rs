@@ -24,6 +24,7 @@ mod nat;
 mod network_failures;
 mod recovery;
 mod rolling_restart;
+mod sites;
 mod slow_links;
 mod watch_recipes;
 mod wrong_clocks;

@@ -158,7 +158,7 @@ function oneHost(signal) {
       host.state === "down" &&
         h("p.banner.bad", {}, h("strong", {}, "This host is down."), "Its addresses, roles and services are the last known ones."),
       host.state === "cut off" &&
-        h("p.banner.warn", {}, h("strong", {}, "This host is cut off from the voters."), "It may still work in its site."),
+        h("p.banner", {}, h("strong", {}, "This host is cut off from the voters."), "It may still work in its site."),
       problemCard(details.data?.problems ?? [], details.isCurrent()),
       h(
         "div.columns.narrow",
