@@ -29,3 +29,5 @@ pub use hivemind_client::{
     RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamNameError,
     StreamStatus, Subject, SubjectError, SubjectFilter, Written,
 };
+#[doc(inline)]
+pub use hivemind_runtime::{CopyPrefixes, CopyPrefixesError};

@@ -30,6 +30,7 @@ use crate::data::hooks::HookSubcommand;
 use crate::data::kv::KvSubcommand;
 use crate::data::lock::LockArgs;
 use crate::data::logs::LogsArgs;
+use crate::data::queue::QueueSubcommand;
 use crate::data::regions::RegionSubcommand;
 use crate::data::registry::{AppSubcommand, SrvSubcommand};
 use crate::data::sessions::SessionSubcommand;
@@ -297,6 +298,13 @@ Example:
         /// Region that has the records. Default: global
         #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
+    },
+    /// Show the events that wait on hosts, and retry or drop refused ones
+    #[command(alias = "queues")]
+    Queue {
+        /// The selected subcommand.
+        #[command(subcommand)]
+        subcommand: QueueSubcommand,
     },
     /// Print the syslog messages of all hosts
     #[command(after_help = "Example:\n  hivemind logs --host 'web*' --program nginx --level warning --since 10min --follow")]

@@ -16,7 +16,7 @@ const GROUPS: [(&str, &str); 6] = [
         "members member problems timeline ui events history drain resume leave evict token credential grants voters leader timing features ca",
     ),
     ("Services", "services service explain configs check watch app srv hook"),
-    ("Data", "kv stream consumer lock session logs region"),
+    ("Data", "kv stream consumer queue lock session logs region"),
     ("Commands on hosts", "run runs signing-key"),
     ("Recovery", "backup restore recover recovery-key"),
 ];

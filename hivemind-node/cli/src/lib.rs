@@ -124,6 +124,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Consumer { subcommand, region } => {
             consumers::run(&client()?.with_region(region.as_ref()), subcommand, printer).await
         }
+        CliSubcommand::Queue { subcommand } => data::queue::run(&client()?, subcommand, printer).await,
         CliSubcommand::Logs(args) => logs::logs(&client()?, args, printer).await,
         CliSubcommand::Hook { subcommand } => hooks::run(&client()?, subcommand, printer).await,
         CliSubcommand::Voters { can_stop: Some(_), subcommand: Some(_) } => {

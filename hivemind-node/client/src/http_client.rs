@@ -177,6 +177,16 @@ impl HttpClient {
         Err(failure)
     }
 
+    /// Sends a change to the first node, and to no other.
+    pub(super) async fn send_to_first(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
+        let server = &self.servers[0];
+        match self.exchange(server, request).await {
+            Ok(response) => response.into_result(),
+            Err(ExchangeError::NoResponse(_)) => Err(ClientError::OutcomeUnknown),
+            Err(error) => Err(ClientError::Unreachable { node: server.address.to_string(), reason: error.to_string() }),
+        }
+    }
+
     async fn exchange(&self, server: &Endpoint, request: &ApiRequest) -> Result<ApiResponse, ExchangeError> {
         let mut response = server.send_patiently(request, self.authorization.as_ref(), LIMITS).await?;
         let (status, headers) = (response.status, std::mem::take(&mut response.headers));

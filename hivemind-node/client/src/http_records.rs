@@ -12,13 +12,13 @@ use hivemind_records::{
 };
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::region::RegionName;
-use http::Method;
+use http::{HeaderValue, Method};
 use serde::de::DeserializeOwned;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::http_client::{ApiResponse, HttpClient};
-use super::request::{ApiRequest, duration_parameter, percent_encoded};
+use super::request::{ApiRequest, IDEMPOTENCY_KEY, duration_parameter, percent_encoded};
 use super::{ClientError, Consistency};
 
 /// How long a node may wait for records.
@@ -109,6 +109,42 @@ impl HttpClient {
         }
     }
 
+    pub(super) async fn queue(&self, region: &str, stream: &StreamName, events: &[NewRecord], key: &str) -> Result<(), ClientError> {
+        let path = format!("/host/queue/{stream}");
+        let request = match events {
+            // JSON could make a large content too large.
+            [NewRecord { subject, body, expected: None, lifetime_ms: None, is_deletion: false }] => {
+                let path = Path::new(region, &format!("{path}/{}", percent_encoded(subject.as_str())));
+                ApiRequest { body: body.clone(), ..path.request(Method::POST) }
+            }
+            _ => Path::new(region, &path)
+                .request(Method::POST)
+                .json(&model::RecordBatch { records: events.iter().map(record_to_write).collect() }),
+        };
+        // The node refuses an empty key, and states the rule.
+        let key = HeaderValue::from_str(key).unwrap_or(HeaderValue::from_static(""));
+        self.send_to_first(&request.header(IDEMPOTENCY_KEY, key)).await.map(drop)
+    }
+
+    /// The revision from which on the records have arrived at `time` or later. `None` if the node does not accept the time.
+    pub(super) async fn first_since(
+        &self,
+        region: &str,
+        stream: &StreamName,
+        time: Timestamp,
+        consistency: Consistency,
+    ) -> Result<Option<Revision>, ClientError> {
+        let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000).ok();
+        let Some(time) = time.and_then(|time| time.format(&Rfc3339).ok()) else { return Ok(None) };
+        let path = Path::new(region, &format!("/streams/{stream}/records")).and("from", Some(time)).and("limit", Some(1));
+        let page: model::RecordPage =
+            match self.send(&path.and("consistency", Some(consistency_text(consistency))).request(Method::GET)).await {
+                Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::BadQuery) => return Ok(None),
+                response => parse(&response?)?,
+            };
+        Ok(Some(Revision(page.records.first().map_or(page.next.saturating_add(1), |first| first.revision))))
+    }
+
     /// The answer, and [`Records::stale_since`](super::Records::stale_since).
     pub(super) async fn answer(
         &self,
@@ -116,10 +152,7 @@ impl HttpClient {
         query: &RegionQuery,
         consistency: Consistency,
     ) -> Result<(RegionAnswer, Option<Timestamp>), ClientError> {
-        let consistency = match consistency {
-            Consistency::Latest => "linearizable",
-            Consistency::Stale => "local",
-        };
+        let consistency = consistency_text(consistency);
         let get = async |path: Path| self.send(&path.and("consistency", Some(consistency)).request(Method::GET)).await;
         match query {
             RegionQuery::Newest { stream, filter, prefix, after, limit } => {
@@ -250,6 +283,13 @@ fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> 
 /// Rounded up, so that nothing is removed too early.
 fn seconds(milliseconds: u64) -> u64 {
     milliseconds.div_ceil(1000)
+}
+
+fn consistency_text(consistency: Consistency) -> &'static str {
+    match consistency {
+        Consistency::Latest => "linearizable",
+        Consistency::Stale => "local",
+    }
 }
 
 fn start_text(start: ReadStart) -> String {

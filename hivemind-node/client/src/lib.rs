@@ -10,6 +10,7 @@ mod http_records;
 mod key_client;
 mod key_pages;
 mod node_access;
+mod queue;
 mod request;
 mod retry;
 mod role_api;
@@ -134,6 +135,30 @@ pub enum ClientError {
     /// Only for an [`HttpClient`](crate): the node refused the request, for a reason that has no variant here. Nothing was changed.
     #[error("{}", .0.detail)]
     Rejected(Box<ApiErrorBody>),
+    /// The queue of the host has no room for the events. None of them was queued.
+    #[error(
+        "the queue of this host is full: with these events, those for the region would take more than {}; nothing was queued. Wait for the \
+         link, look for refused events with `hivemind queue show`, or raise `max_queue_size`",
+        hivemind_types::size_text::format(*limit)
+    )]
+    QueueFull {
+        /// The maximum size in bytes.
+        limit: u64,
+    },
+    /// The host cannot queue events, for example because its disk fails.
+    #[error("the queue of this host cannot be used: {reason}")]
+    QueueUnusable {
+        /// The cause.
+        reason: String,
+    },
+    /// No voter answers, and the read needs keys that the copy on this host leaves out. They may exist.
+    #[error(
+        "no voter answers, and this host has copied only the keys in {prefixes}; read within these, or change `copy_prefixes` while a voter answers"
+    )]
+    NotCopied {
+        /// The prefixes of the copy, with commas between them.
+        prefixes: String,
+    },
 }
 
 impl ClientError {
@@ -433,11 +458,21 @@ impl RegionClient {
         Ok(self.records(&query, consistency).await?.records.pop().filter(|record| record.subject.as_str() == subject))
     }
 
-    /// The position from which a reader gets the records that were written at `time` or later. It takes a few dozen reads.
+    /// The position from which a reader gets the records that arrived at `time` or later. It can take a few dozen reads.
     ///
     /// # Errors
     /// [`ClientError`].
     pub async fn position_at(&self, stream: &StreamName, time: Timestamp, consistency: Consistency) -> Result<ReadStart, ClientError> {
+        let after = |revision| if revision == Revision(0) { ReadStart::Oldest } else { ReadStart::After(revision) };
+        // A queued event shows its original time. Only the region knows when it has arrived.
+        let first_later = match &self.access {
+            Access::Node(node) => match node.revision_before(self, stream, time, consistency).await {
+                Err(ClientError::Unsupported) => None,
+                revision => return revision.map(after),
+            },
+            Access::Http(http) => Box::pin(http.first_since(&self.region, stream, time, consistency)).await?,
+        };
+        let is_earlier = |record: &&Arc<Record>| first_later.map_or(record.time < time, |later| record.revision < later);
         let first = async |from| {
             let query = RegionQuery::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
             self.records(&query, consistency).await
@@ -446,12 +481,12 @@ impl RegionClient {
         let (mut low, mut high) = (Revision(0), first(ReadStart::Newest).await?.through);
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
-            match first(ReadStart::After(middle)).await?.records.first().filter(|record| record.time < time) {
+            match first(ReadStart::After(middle)).await?.records.first().filter(is_earlier) {
                 Some(earlier) => low = earlier.revision,
                 None => high = middle,
             }
         }
-        Ok(if low == Revision(0) { ReadStart::Oldest } else { ReadStart::After(low) })
+        Ok(after(low))
     }
 
     /// Follows a stream: all records that exist, and then each new one.

@@ -5,7 +5,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::{ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, StreamName, SubjectFilter};
+use hivemind_records::{
+    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName, SubjectFilter,
+};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 use tokio::time::{Instant, sleep_until};
@@ -53,6 +55,29 @@ pub trait NodeAccess: Debug + Send + Sync {
         query: &'a RegionQuery,
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<Answered, ClientError>>;
+
+    /// Adds events to the queue of the node. `key` is the idempotency key of the request.
+    fn queue<'a>(
+        &'a self,
+        _client: &'a RegionClient,
+        _stream: &'a StreamName,
+        _records: &'a [NewRecord],
+        _key: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), ClientError>> {
+        Box::pin(async { Err(ClientError::Unsupported) })
+    }
+
+    /// Asks [`LaterQuery::RevisionBefore`](crate::later::LaterQuery::RevisionBefore). [`ClientError::Unsupported`]: the stream has no queued
+    /// events, so the client can search by the times of its records.
+    fn revision_before<'a>(
+        &'a self,
+        _client: &'a RegionClient,
+        _stream: &'a StreamName,
+        _time: Timestamp,
+        _consistency: Consistency,
+    ) -> BoxFuture<'a, Result<Revision, ClientError>> {
+        Box::pin(async { Err(ClientError::Unsupported) })
+    }
 
     /// The label of a credential, if the node knows it.
     fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>>;

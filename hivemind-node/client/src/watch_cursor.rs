@@ -117,7 +117,7 @@ impl WatchCursor {
     /// The time after which the same query may succeed. `None` if waiting for the region does not help.
     pub fn retry_delay(error: &ClientError) -> Option<Duration> {
         match error {
-            ClientError::Unavailable | ClientError::Busy => Some(RETRY_DELAY),
+            ClientError::Unavailable | ClientError::Busy | ClientError::NotCopied { .. } => Some(RETRY_DELAY),
             _ if error.is_about_lost_records() => Some(SALVAGE_DELAY),
             _ => None,
         }

@@ -156,8 +156,13 @@ pub struct TableWatcher(RecordWatcher);
 impl TableWatcher {
     /// `position`: an earlier copy is complete up to here.
     pub fn new(client: &RegionClient, table: StreamName, position: Option<Revision>) -> Self {
+        TableWatcher::with_filter(client, table, SubjectFilter::all(), position)
+    }
+
+    /// Like [`TableWatcher::new`], for a copy of only some keys.
+    pub fn with_filter(client: &RegionClient, table: StreamName, filter: SubjectFilter, position: Option<Revision>) -> Self {
         let from = position.map_or(ReadStart::Oldest, ReadStart::After);
-        let mut watcher = RecordWatcher::new(client.clone(), table, SubjectFilter::all(), from);
+        let mut watcher = RecordWatcher::new(client.clone(), table, filter, from);
         if position.is_none() {
             watcher.cursor.list(Consistency::Stale);
         }

@@ -147,7 +147,8 @@ async fn run_node(
     let mut settings = prepared.settings.clone();
     let refused_votes = ephemeral::remove_votes(&mut settings);
     let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System { resource: "threads", source })?;
-    let node = node_builder(&settings).site(prepared.site.clone()).protocol_runtime(protocol.handle()).start().await?;
+    let builder = prepared.offline.apply_to(node_builder(&settings));
+    let node = builder.site(prepared.site.clone()).protocol_runtime(protocol.handle()).start().await?;
     let unkept = prepared.keep_found().err().map(|error| format!("{error}; the next start looks for the name and the addresses again"));
     node.handle().set_problems_of("name and addresses", ProblemKind::Storage, unkept);
     node.handle().set_problems_of("votes", ProblemKind::NotAdmitted, refused_votes);

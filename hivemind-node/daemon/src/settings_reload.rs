@@ -12,6 +12,7 @@ use hivemind_server::CertificateFiles;
 use thiserror::Error;
 
 use super::LogHandle;
+use crate::settings_file::offline::OfflineSettings;
 use crate::settings_file::{EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources};
 
 /// Why a reload failed. The old settings stay in effect.
@@ -44,6 +45,7 @@ pub(super) struct RunningSettings {
     site: Option<SiteName>,
     certificate: Option<CertificateFiles>,
     metrics_listen: Vec<MetricsAddress>,
+    offline: OfflineSettings,
     /// The value of each setting in TOML.
     values: BTreeMap<String, String>,
 }
@@ -66,6 +68,7 @@ impl RunningSettings {
             site: started_with.site,
             certificate: started_with.certificate,
             metrics_listen: started_with.metrics_listen,
+            offline: started_with.offline,
             values: by_path(started_with.values),
         }
     }
@@ -101,7 +104,14 @@ impl RunningSettings {
         let site = (self.site != new.site).then(|| "site".to_owned());
         let certificate = (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
         let metrics = (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
-        self.settings.needs_restart(&new.settings).into_iter().chain(site).chain(certificate).chain(metrics).collect()
+        self.settings
+            .needs_restart(&new.settings)
+            .into_iter()
+            .chain(site)
+            .chain(certificate)
+            .chain(metrics)
+            .chain(self.offline.changes(&new.offline))
+            .collect()
     }
 
     fn changes(&self, new: &EffectiveSettings) -> Reloaded {

@@ -16,6 +16,7 @@ mod handle;
 mod legacy;
 pub mod measurements;
 mod node;
+pub mod outbox;
 mod problem_board;
 mod reconciler;
 mod recovery;
@@ -28,9 +29,10 @@ pub mod testing;
 
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
-pub use handle::table_copies::CopyStatus;
+pub use handle::event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
+pub use handle::table_copies::{CopyPrefixes, CopyPrefixesError, CopyStatus};
 pub use handle::tunnels::Tunnel;
-pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
+pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later, until_offline};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
     NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, StartBackupError, advertised_addresses, own_address,

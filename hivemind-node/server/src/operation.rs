@@ -172,7 +172,7 @@ impl Operation {
 
     /// Whether it changes records, and so obeys `Idempotency-Key`.
     pub(super) fn writes_records(&self) -> bool {
-        // Grants also decide about the services of the own host. But these are in its config, which needs no quorum.
+        // Grants also decide about the services and the queue of the own host. But these are on its disk, and need no quorum.
         self.is_about_records && !self.path.starts_with("/api/v1/host/") && self.method != Method::Get && self.right > Some(Right::Read)
     }
 

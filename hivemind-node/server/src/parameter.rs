@@ -112,6 +112,12 @@ pub(super) const IF_NONE_MATCH: Parameter = header(
 );
 pub(super) const KNOWN_REVISION: Parameter =
     header("If-None-Match", "The revision that the client has: `\"17\"`. If it is still the newest, the response is empty.", &[]);
+pub(super) const QUEUE_IDEMPOTENCY_KEY: Parameter = header(
+    "Idempotency-Key",
+    "Any text that identifies this request. A repetition at the same host queues no event twice. The host remembers the last 16,384 keys \
+     for each region, also after a restart.",
+    &[MinLength(1), MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY)],
+);
 pub(super) const IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
     "Any text that identifies this request. If the client repeats it with the same key, because the response was lost, it has no \

@@ -39,6 +39,8 @@ pub(super) struct RequestContext {
     pub(super) path_parameters: Vec<String>,
     pub(super) body: Vec<u8>,
     pub(super) headers: HeaderMap,
+    /// Whether the method is GET or HEAD.
+    pub(super) is_read: bool,
     /// The revision that a write must find, from its conditions. 0: the record must not exist.
     pub(super) expected: Option<Revision>,
     /// Set for a write of records with an `Idempotency-Key`.

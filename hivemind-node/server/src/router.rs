@@ -132,6 +132,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         path_parameters,
         body,
         headers,
+        is_read: operation.method == Method::Get,
         expected: None,
         retry,
         credential,

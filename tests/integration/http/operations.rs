@@ -54,6 +54,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/host/services/{service}/report", r#"{"status":"passing"}"#),
         ("/api/v1/streams/{stream}/records", r#"{"records":[{"subject":"eu.created"}]}"#),
         ("/api/v1/streams/{stream}/consumers/{consumer}/extend", r#"{"revisions":[1]}"#),
+        ("/api/v1/host/queue/{stream}", r#"{"records":[{"subject":"eu.created"}]}"#),
         ("/api/v1/runs", &same_run),
         ("/api/v1/host/instances/{id}/register", r#"{"name":"web"}"#),
         ("/api/v1/host/instances/{id}/report", r#"{"status":"passing"}"#),
@@ -108,7 +109,7 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
             }
-            let is_of_records = ["kv", "streams", "sessions", "transactions", "purge", "losses"]
+            let is_of_records = ["kv", "streams", "sessions", "transactions", "purge", "losses", "host/queue", "host/set-aside"]
                 .iter()
                 .any(|name| path.starts_with(&format!("/api/v1/{name}")))
                 || is_of_registry;
@@ -128,7 +129,12 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(response.problem(), ApiErrorKind::NotFound);
                 continue;
             }
-            if path.contains("/host/") {
+            if path.contains("/host/queue/") {
+                // This node has no data folder.
+                assert_eq!(response.problem(), ApiErrorKind::Conflict, "{path}");
+                continue;
+            }
+            if path.contains("/host/") && !is_of_records {
                 // This node does not have the role `host`, and is not a daemon with settings files.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
                 continue;
@@ -207,7 +213,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 152);
+    assert_eq!(operations, 158);
 }
 
 #[test]

@@ -16,7 +16,8 @@ use crate::damaged_copies::three_voters;
 /// They change nothing in the cluster, or in a data folder.
 const READS: &str = "app list, app show, backup verify, ca, ca show, check, completions, config, configs, consumer list, consumer show, \
     credential list, credential show, doctor, events, explain, features list, grants show, history, hook list, hook show, kv export, \
-    kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, region copies, region list, region show, \
+    kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, queue list, queue show, \
+    region copies, region list, region show, \
     runs, runs hosts, runs list, runs logs, runs show, service list, service show, services, session list, session show, srv list, srv show, \
     status, stream list, stream show, timeline, token list, token show, ui, voters, voters list, watch";
 
@@ -24,7 +25,7 @@ const READS: &str = "app list, app show, backup verify, ca, ca show, check, comp
 const ADDS_OR_CAN_BE_UNDONE: &str = "app edit, app set, consumer create, credential create, credential set, drain, features hold, \
     features release, grants off, grants on, hook create, hook resume, install-nginx, kv import, kv protect, kv rollback, kv set, leader prefer, lock, reload, \
     resume, service create, service drain, service report, service resume, session create, session renew, srv edit, srv set, stream append, \
-    stream protect, timing, token create";
+    queue retry, stream protect, timing, token create";
 
 /// Their effect is the program or the list of steps that the user passes.
 const RUNS_WORK_OF_THE_USER: &str = "kv transaction, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
@@ -76,6 +77,8 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("srv create", "precious a http=http://127.0.0.1:2/", 1),
     ("srv delete", "precious spare", 0),
     ("consumer delete", "precious spare", 0),
+    ("queue drop", "", 2),
+    ("queue drop", "--yes", 0),
     ("session delete", "SESSION", 0),
     ("service delete", "spare", 1),
     ("credential rotate", "spare", 0),

@@ -40,6 +40,7 @@ mod near_first;
 mod problems;
 mod protection;
 mod purge;
+mod queue;
 mod records;
 mod reference_pages;
 mod refusals;

@@ -1,4 +1,4 @@
-//! What the copies of tables leave on the disk of a host.
+//! What the copies of tables leave on the disk of a host, and what they answer.
 
 use std::fs;
 use std::path::Path;
@@ -67,4 +67,36 @@ fn the_copy_of_a_key_that_is_written_often_stays_small() {
     wait_for_disk(&host, "round 0039", "hunter2");
     let bytes = content_of(&host.path("data")).len();
     assert!(bytes < 14 << 20, "{bytes} bytes");
+}
+
+#[test]
+fn a_key_outside_the_prefixes_of_a_copy_is_an_error_also_after_they_have_changed() {
+    let (voter, voter_daemon) = Host::first_voter();
+    voter.hivemind(&["kv", "set", "own/colour", "turquoise"]).success();
+    voter.hivemind(&["kv", "set", "other/colour", "magenta"]).success();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&[])], "web1").success();
+    host.edit_settings("# copy_prefixes = []", "copy_prefixes = [\"own\"]");
+    assert!(host.run_daemon().stderr.contains("copy_prefixes"));
+    host.edit_settings("[\"own\"]", "[\"own/\"]");
+    let daemon = host.start_daemon();
+    assert_eq!(host.hivemind(&["kv", "show", "other/colour"]).success().trim(), "magenta");
+    wait_for_disk(&host, "turquoise", "magenta");
+
+    voter_daemon.kill();
+    let check_reads = || {
+        until(|| host.log(), || host.hivemind(&["kv", "list", "own/"]).stdout.contains("turquoise").then_some(()));
+        assert_eq!(host.hivemind(&["kv", "show", "own/missing"]).status, 1);
+        for [verb, key] in [["show", "other/colour"], ["history", "other/colour"], ["list", "o"], ["list", ""]] {
+            let outside = host.hivemind(&["kv", verb, key]);
+            assert!(outside.status == 3 && outside.stderr.contains("copy_prefixes"), "{verb} {key}: {outside:?}");
+        }
+    };
+    check_reads();
+    daemon.kill();
+    host.edit_settings("[\"own/\"]", "[]");
+    let _daemon = host.spawn_daemon(&[]);
+    check_reads();
+    let _voter_daemon = voter.start_daemon();
+    wait_for_disk(&host, "magenta", "hunter2");
 }

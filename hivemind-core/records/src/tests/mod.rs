@@ -5,6 +5,7 @@ mod consumers;
 mod files;
 mod history;
 mod properties;
+mod queues;
 mod repairs;
 mod retention;
 mod retries;

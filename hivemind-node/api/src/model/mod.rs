@@ -25,6 +25,7 @@ mod placement;
 mod problems;
 mod prometheus;
 mod protection;
+mod queue;
 mod records;
 mod recovery;
 mod region_copies;
@@ -76,6 +77,7 @@ pub use placement::{Placement, SiteBody, SiteResult, SiteVoters};
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
 pub use protection::{LeftOut, LogProtection, Permitted};
+pub use queue::{DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RetryEventsBody, SetAsideEvent};
 pub use records::{
     Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
     KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,

@@ -28,7 +28,7 @@ pub struct Record {
     pub deleted: bool,
     /// The label of the credential, the user of the Unix socket, or the node that wrote it. Empty if the lifetime of the key ended.
     pub author: String,
-    /// When it was written, in milliseconds since 1970 by the clock of the voters.
+    /// When it was written, in milliseconds since 1970 by the clock of the voters. For a queued event, when its host has queued it.
     pub time_ms: u64,
     /// When the key will be deleted, by the same clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]

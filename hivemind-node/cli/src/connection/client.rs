@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use hivemind_api::{PREFER_COMPLETE, STALE_SINCE};
+use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, STALE_SINCE};
 use hivemind_client::{
     ApiRequest, Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerAddress, ServerSentEvent,
 };
@@ -16,6 +16,7 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tokio::time::{Instant, sleep};
 
 use super::server_address::{ServerArgs, explain, find_address};
 use crate::error::CliError;
@@ -33,9 +34,13 @@ const DOWNLOAD_LIMITS: Limits = Limits { connect: DOWNLOAD_TIMEOUT, response: DO
 /// The header with the id of the last received event (HTML standard, section 9.2.4).
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const JSON: &str = "application/json";
+const EVENT_STREAM: &str = "text/event-stream";
 
 /// How often a change of records is sent if its response is lost.
 const WRITE_ATTEMPTS: u32 = 3;
+/// How long the tool waits for a node that has died during a request, and the time between its attempts.
+const RESTART_PATIENCE: Duration = Duration::from_secs(30);
+const RESTART_POLL: Duration = Duration::from_millis(250);
 
 /// What a request changes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -119,6 +124,24 @@ impl ApiClient {
         self.fetch(request, Effect::Write { attempts: WRITE_ATTEMPTS }).await
     }
 
+    /// Like [`write`](Self::write), but after a lost response it waits for the node to restart. Only that node knows what it has received.
+    pub(crate) async fn write_across_restart<T: DeserializeOwned + Send>(&self, request: ApiRequest) -> Result<T, CliError> {
+        let request = request.idempotency_key(random_id()?);
+        let unknown = match self.fetch(request.clone(), Effect::Action).await {
+            Err(error @ CliError::ResultUnknown(_)) => error,
+            result => return result,
+        };
+        let lost = Instant::now();
+        while lost.elapsed() < RESTART_PATIENCE {
+            sleep(RESTART_POLL).await;
+            // An error says nothing about the first attempt.
+            if let Ok(response) = self.fetch(request.clone(), Effect::Action).await {
+                return Ok(response);
+            }
+        }
+        Err(unknown)
+    }
+
     /// Sends a change of regions, streams or consumers, which cannot be repeated.
     pub(crate) async fn write_once<T: DeserializeOwned + Send>(&self, request: ApiRequest) -> Result<T, CliError> {
         self.fetch(request, Effect::Write { attempts: 1 }).await
@@ -159,7 +182,7 @@ impl ApiClient {
     /// Gets records in this media type. If no voter answers, gets those that the node has copied, and says so.
     pub(crate) async fn get_content(&self, path: &str, accept: &'static str) -> Result<Bytes, CliError> {
         let _progress = self.progress();
-        let mut response = self.send(get_request(path, accept), LIMITS, None).await?;
+        let mut response = self.send(failing_fast(get_request(path, accept)), LIMITS, None).await?;
         if response.status == StatusCode::SERVICE_UNAVAILABLE {
             let problem = response.read().await.and_then(|body| parse::<ApiErrorBody>(&body, false));
             let is_lost = problem.as_ref().is_ok_and(ApiErrorBody::is_about_lost_records);
@@ -170,7 +193,8 @@ impl ApiClient {
             }
             response = self.send(get_request(&with_parameter(path, "consistency=local"), accept), LIMITS, None).await?;
             if response.status == StatusCode::SERVICE_UNAVAILABLE {
-                return Err(error);
+                // It may say why the copy cannot answer.
+                return Err(self.error_of_response(response, None).await);
             }
             if !response.headers.contains_key(STALE_SINCE) {
                 write_stderr("no majority of the voters answers; this is what one of them knows, and newer changes may be missing\n");
@@ -193,7 +217,15 @@ impl ApiClient {
 
     /// Opens a stream of server-sent events. It starts after the event with the id `last_id`, or with the next event.
     pub(crate) async fn stream(&self, path: &str, last_id: Option<&str>) -> Result<EventSource, CliError> {
-        let mut request = get_request(path, "text/event-stream");
+        self.open_stream(get_request(path, EVENT_STREAM), last_id).await
+    }
+
+    /// Like [`stream`](Self::stream), but fails at once if the node is offline.
+    pub(crate) async fn stream_if_online(&self, path: &str, last_id: Option<&str>) -> Result<EventSource, CliError> {
+        self.open_stream(failing_fast(get_request(path, EVENT_STREAM)), last_id).await
+    }
+
+    async fn open_stream(&self, mut request: ApiRequest, last_id: Option<&str>) -> Result<EventSource, CliError> {
         if let Some(last_id) = last_id {
             let id = HeaderValue::from_str(last_id).map_err(|_| self.lost_response("the node sent an invalid event id", None))?;
             request = request.header(LAST_EVENT_ID, id);
@@ -313,6 +345,10 @@ fn get_request(path: &str, accept: &'static str) -> ApiRequest {
     request.header(HeaderName::from_static(PREFER_COMPLETE.0), HeaderValue::from_static(PREFER_COMPLETE.1))
 }
 
+fn failing_fast(request: ApiRequest) -> ApiRequest {
+    request.header(HeaderName::from_static(FAIL_FAST), HeaderValue::from_static("true"))
+}
+
 /// Adds `NAME=VALUE` to the query of a path.
 pub(crate) fn with_parameter(path: &str, parameter: &str) -> String {
     format!("{path}{}{parameter}", if path.contains('?') { '&' } else { '?' })
@@ -365,6 +401,9 @@ fn check_command(path: &str) -> &'static str {
     }
     if path.starts_with("/srv") {
         return "hivemind srv list";
+    }
+    if path.starts_with("/api/v1/host/queue") || path.starts_with("/api/v1/host/set-aside") {
+        return "hivemind queue show";
     }
     if path.starts_with("/api/v1/host/settings") {
         return "hivemind problems";

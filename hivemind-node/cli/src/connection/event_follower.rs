@@ -53,7 +53,7 @@ pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
 
 /// Opens a stream of keys. If no voter answers, the node may have a copy of the table.
 pub(crate) async fn stream_keys(client: &ApiClient, path: &str, after: Option<&str>) -> Result<EventSource, CliError> {
-    match client.stream(path, after).await {
+    match client.stream_if_online(path, after).await {
         Err(CliError::NoAnswer(_)) => client.stream(&with_parameter(path, "consistency=local"), after).await,
         opened => opened,
     }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Consumers, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
+use hivemind_api::model::{
+    Consumers, EventCount, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written,
+};
 use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, percent_encoded};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
@@ -15,6 +17,7 @@ use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
 
 use super::consumers::consumer_table;
+use super::queue::events_text;
 use super::stream_watch::{self, StreamWatchArgs};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -83,13 +86,18 @@ pub enum StreamSubcommand {
         off: bool,
     },
     /// Write each line of standard input as a record
-    #[command(after_help = "Example:\n  hivemind stream append orders eu.created < orders.jsonl")]
+    #[command(
+        after_help = "Example:\n  hivemind stream append orders eu.created < orders.jsonl\n  hivemind stream append --queue orders eu.created < orders.jsonl"
+    )]
     Append {
         /// Stream
         #[arg(value_parser = StreamName::new)]
         stream: StreamName,
         /// What the records are about: parts with dots between them, without spaces
         subject: String,
+        /// Return when the records are on this host's disk. The host delivers them exactly once, as soon as the region answers
+        #[arg(long)]
+        queue: bool,
     },
     /// Print records, or run a command for each, until Ctrl-C. Reconnects if the node restarts
     #[command(after_help = "\
@@ -124,7 +132,8 @@ pub(crate) async fn run(client: ApiClient, subcommand: &StreamSubcommand, printe
         StreamSubcommand::Show { name } => show(&client, name, printer).await,
         StreamSubcommand::Delete { name, yes } => delete(&client, name, *yes, printer).await,
         StreamSubcommand::Protect { name, off } => protect(&client, name, !off, printer).await,
-        StreamSubcommand::Append { stream, subject } => append(&client, stream, subject, printer).await,
+        StreamSubcommand::Append { stream, subject, queue: false } => append(&client, stream, subject, printer).await,
+        StreamSubcommand::Append { stream, subject, queue: true } => queue(&client, stream, subject, printer).await,
         StreamSubcommand::Watch(args) => stream_watch::watch(client, args, printer).await,
     }
 }
@@ -244,29 +253,51 @@ async fn delete(client: &ApiClient, name: &StreamName, is_confirmed: bool, print
 
 /// Writes each line of standard input as a record.
 async fn append(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
-    let mut input = LineReader(BufReader::with_capacity(BATCH_BYTES, tokio::io::stdin()));
-    let (mut count, mut last) = (0, None);
-    loop {
-        let written = match input.next_batch().await {
-            Ok(lines) if lines.is_empty() => break,
-            Ok(lines) => write_lines(client, stream, subject, &lines).await.map(|written| (written, lines.len())),
-            Err(error) => Err(error),
-        };
-        match written {
-            Ok((written, lines)) => (count, last) = (count + lines, Some(written)),
-            Err(error) if count > 0 => return Err(error.after(&format!("the first {count} lines were written before this error"))),
-            Err(error) => return Err(error),
-        }
-    }
-    let Some(last) = last else { return Err(CliError::Usage("standard input has no lines".to_owned())) };
+    let records = format!("{}/records", path(stream));
+    let write = async |lines: &[Vec<u8>]| client.write::<Written>(request_for(&records, subject, lines)).await.map_err(mention_queue);
+    let (count, last) = send_input("written", write).await?;
     printer.result(&json!({ "count": count, "revision": last.revision }), |_| {
         format!("wrote {count} {} to {stream}, revision {}\n", if count == 1 { "record" } else { "records" }, last.revision)
     })
 }
 
-async fn write_lines(client: &ApiClient, stream: &StreamName, subject: &str, lines: &[Vec<u8>]) -> Result<Written, CliError> {
-    let records = format!("{}/records", path(stream));
-    let request = match lines {
+fn mention_queue(error: CliError) -> CliError {
+    let with_advice = |message| format!("{message}; with --queue, the node keeps records while the region does not answer");
+    match error {
+        CliError::NoAnswer(message) => CliError::NoAnswer(with_advice(message)),
+        CliError::ResultUnknown(message) => CliError::ResultUnknown(with_advice(message)),
+        error => error,
+    }
+}
+
+/// Queues each line of standard input as an event.
+async fn queue(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
+    let path = format!("/api/v1/host/queue/{stream}");
+    let write = async |lines: &[Vec<u8>]| client.write_across_restart::<EventCount>(request_for(&path, subject, lines)).await;
+    let (count, _) = send_input("queued", write).await?;
+    printer.result(&EventCount::new(count as u64), |_| format!("queued {} for {stream}\n", events_text(count as u64)))
+}
+
+/// Sends standard input in batches. Returns the number of lines, and the last response.
+async fn send_input<T>(verb: &str, send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>) -> Result<(usize, T), CliError> {
+    let mut input = LineReader(BufReader::with_capacity(BATCH_BYTES, tokio::io::stdin()));
+    let mut count = 0;
+    let mut last = None;
+    loop {
+        let explain = move |error: CliError| {
+            if count > 0 { error.after(&format!("the first {count} lines were {verb} before this error")) } else { error }
+        };
+        let lines = input.next_batch().await.map_err(explain)?;
+        if lines.is_empty() {
+            return last.map(|last| (count, last)).ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
+        }
+        last = Some(send(&lines).await.map_err(explain)?);
+        count += lines.len();
+    }
+}
+
+fn request_for(records: &str, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
+    match lines {
         [line] => ApiRequest::new(Method::POST, format!("{records}/{}", percent_encoded(subject)))
             .content("application/octet-stream", line.clone()),
         _ => {
@@ -277,10 +308,9 @@ async fn write_lines(client: &ApiClient, stream: &StreamName, subject: &str, lin
                 };
                 NewRecord { subject: subject.to_owned(), text, base64, ..NewRecord::default() }
             };
-            ApiRequest::new(Method::POST, records).json(&RecordBatch { records: lines.iter().map(record).collect() })
+            ApiRequest::new(Method::POST, records.to_owned()).json(&RecordBatch { records: lines.iter().map(record).collect() })
         }
-    };
-    client.write(request).await
+    }
 }
 
 /// Reads lines from standard input.

@@ -18,6 +18,7 @@ use super::error::SettingsFileError;
 use super::found::Found;
 use super::metrics_address::MetricsAddress;
 use super::node_settings::{NodeSettings, read_address_choices, read_seeds, read_settings, read_site};
+use super::offline::OfflineSettings;
 use super::schema::TOKEN_FILE;
 use super::sources::{KEPT_FILE, SettingsSources};
 use super::toml_document::SettingsDocument;
@@ -34,6 +35,7 @@ pub struct EffectiveSettings {
     /// The operator's own certificate for HTTPS.
     pub certificate: Option<CertificateFiles>,
     pub(crate) metrics_listen: Vec<MetricsAddress>,
+    pub(crate) offline: OfflineSettings,
     /// Each setting with its origin.
     pub values: Vec<DaemonSetting>,
     /// Why the name or an address was not found. That can change, for example when the network is up.
@@ -78,6 +80,7 @@ impl EffectiveSettings {
         let certificate = certificate.map(|certificate| CertificateFiles { key: key.unwrap_or_else(|| certificate.clone()), certificate });
         let metrics_listen = document.get("http.metrics_listen", MetricsAddress::read_list).unwrap_or_default();
         let site = document.peek("site", read_site).flatten();
+        let offline = OfflineSettings::read(&mut document);
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
         Ok(EffectiveSettings {
@@ -86,6 +89,7 @@ impl EffectiveSettings {
             token_file,
             certificate,
             metrics_listen,
+            offline,
             values,
             missing,
             sources: sources.clone(),

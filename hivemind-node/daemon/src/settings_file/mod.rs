@@ -13,6 +13,7 @@ mod found;
 mod interfaces;
 mod metrics_address;
 mod node_settings;
+pub(crate) mod offline;
 mod schema;
 mod sources;
 mod template;

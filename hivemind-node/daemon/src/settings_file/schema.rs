@@ -95,6 +95,16 @@ fn node_settings() -> Vec<Setting> {
             1024,
             "Free disk space that regions leave to the rest of the node, but at most 5 % of the disk: a size such as \"2G\", or a number of MiB. Below it, the regions that this node leads accept only deletions.",
         ),
+        Setting::new(
+            "max_queue_size",
+            256,
+            "Disk space for the events that programs queue on this host, for each region: a size such as \"1G\", or a number of MiB. A full queue refuses events.",
+        ),
+        Setting::new(
+            "copy_prefixes",
+            [],
+            "Folders of keys to which this host limits its copies of tables: [\"settings/\", \"ships/aurora/\"]. A read of other keys needs a voter. Empty: all keys.",
+        ),
     ]
 }
 

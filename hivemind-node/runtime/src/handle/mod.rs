@@ -2,6 +2,8 @@
 
 mod answered_inputs;
 mod error;
+pub(crate) mod event_queue;
+mod group_calls;
 mod region_access;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
@@ -37,9 +39,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
-pub(crate) use region_access::group_of;
+pub(crate) use group_calls::group_of;
 pub(crate) use region_access::propose_encoded;
-pub use region_access::{ask_later, propose_later};
+pub use region_access::{ask_later, propose_later, until_offline};
 use table_copies::{CopyStatus, TableCopies};
 
 use crate::ca_key_store::CaKeyStore;
@@ -75,6 +77,7 @@ pub struct NodeHandle {
     pub(crate) ca_keys: Option<Arc<CaKeyStore>>,
     /// The copies of tables that programs read through this node.
     pub(crate) table_copies: TableCopies,
+    pub(crate) queues: Arc<event_queue::Queues>,
     pub(crate) shared_waits: shared_waits::SharedWaits,
     pub(crate) commands: watch::Sender<Commands>,
     pub(crate) tunnels: tunnels::Tunnels,

@@ -7,21 +7,27 @@ use bytes::Bytes;
 use hivemind_client::later::{self, LaterAnswer, LaterCommand, LaterQuery};
 use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient, Retry};
 use hivemind_core::groups::AccessError;
-use hivemind_core::ids::GroupId;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult};
+use hivemind_core::regions::{
+    NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName,
+};
+use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::RECORDS_2;
+use hivemind_core::wire::feature::{RECORDS_2, SITES};
 use hivemind_core::wire::region::RegionName;
 
 use super::NodeHandle;
+use super::event_queue::EventQueue;
+use super::group_calls::{group_of, result_of};
 
 /// The maximum size of an encoded answer.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
 /// A region follows the features of the cluster within this many pauses.
 const FEATURE_PAUSES: u32 = 30;
 const FEATURE_PAUSE: Duration = Duration::from_millis(100);
+/// Each read has this long to succeed, even if the node seems to be offline.
+const OFFLINE_GRACE: Duration = Duration::from_millis(100);
 
 impl NodeAccess for NodeHandle {
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
@@ -60,6 +66,39 @@ impl NodeAccess for NodeHandle {
         })
     }
 
+    fn queue<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        stream: &'a StreamName,
+        records: &'a [NewRecord],
+        key: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), ClientError>> {
+        Box::pin(EventQueue::of(self).add(client, stream, records, key))
+    }
+
+    fn revision_before<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        stream: &'a StreamName,
+        time: Timestamp,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<Revision, ClientError>> {
+        Box::pin(async move {
+            // A table has no queued events, and its copy also answers without a voter.
+            if self.table_copies.has_copy(client.region(), stream) || !self.view().is_some_and(|view| view.cluster_state.has_feature(SITES))
+            {
+                return Err(ClientError::Unsupported);
+            }
+            let query = LaterQuery::RevisionBefore(stream.clone(), time);
+            let mut answer = ask_later(self, client, &query, consistency).await;
+            // The voter may not know yet what was created just now.
+            if consistency == Consistency::Stale && matches!(answer, Err(ClientError::Refused(_))) {
+                answer = ask_later(self, client, &query, Consistency::Latest).await;
+            }
+            if let LaterAnswer::Revision(revision) = answer? { Ok(revision) } else { Err(ClientError::Unsupported) }
+        })
+    }
+
     fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
         Some(self.view()?.cluster_state.credential_of(&secret.hash())?.1.label.as_str().into())
     }
@@ -74,19 +113,6 @@ fn has_ended(node: &NodeHandle, secret: &PresentedSecret) -> bool {
     let Some(view) = node.view() else { return false };
     let found = view.cluster_state.credential_table().find(&secret.hash(), node.wall_time());
     found.is_some_and(|(_, status)| !status.is_valid())
-}
-
-/// The Raft group of a region. It changes if the region is recovered.
-pub(crate) fn group_of(node: &NodeHandle, region: &Arc<str>) -> Result<GroupId, ClientError> {
-    if **region == *RegionName::GLOBAL {
-        return Ok(GLOBAL);
-    }
-    let view = node.view().ok_or(ClientError::Unavailable)?;
-    match RegionName::new(region).ok().and_then(|name| view.cluster_state.region(&name)) {
-        Some((_, found)) if !found.has_started => Err(ClientError::NotReady { region: Arc::clone(region) }),
-        Some((group, _)) => Ok(group),
-        None => Err(ClientError::NoSuchRegion { region: Arc::clone(region) }),
-    }
 }
 
 fn request(client: &RegionClient, body: Vec<u8>) -> GroupRequest {
@@ -179,16 +205,10 @@ async fn send(node: &NodeHandle, client: &RegionClient, command: Vec<u8>, is_pat
         Some(retry) => Box::pin(propose_step(node, client, retry, command.into(), is_patient)).await?,
         None => node.send_command(group_of(node, client.region())?, request(client, command), is_patient).await,
     };
-    match outcome {
-        GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => Ok(result),
-        GroupOutcome::Full { bytes, limit } => Err(ClientError::Full { bytes, limit }),
-        GroupOutcome::NoDiskSpace => Err(ClientError::NoDiskSpace),
-        GroupOutcome::TooLarge { bytes, limit } => Err(ClientError::TooLarge { bytes, limit }),
-        GroupOutcome::NoLeader => Err(ClientError::Unavailable),
-        GroupOutcome::Busy => Err(ClientError::Busy),
-        GroupOutcome::Unknown => Err(ClientError::OutcomeUnknown),
-        GroupOutcome::Invalid => Err(ClientError::Unsupported),
+    if matches!(outcome, GroupOutcome::Applied { .. }) {
+        node.table_copies.silence.note_answer(client.region());
     }
+    result_of(outcome)
 }
 
 /// The futures that wait for a change are boxed, because their state would make each read several times larger.
@@ -212,10 +232,33 @@ async fn answer(node: &NodeHandle, client: &RegionClient, query: &RegionQuery, c
     {
         return Ok((answer, None));
     }
-    match share_or_ask_voters(node, client, query, consistency).await {
-        Ok(answer) => Ok((answer, None)),
-        Err(ClientError::Unavailable) => copied(true).ok_or(ClientError::Unavailable),
-        Err(error) => Err(error),
+    let may_use_copy = view.is_some() && consistency == Consistency::Stale && !matches!(query, RegionQuery::Records { wait: true, .. });
+    let last_resort = || match node.table_copies.refusal(client.region(), query).filter(|_| may_use_copy) {
+        Some(error) => Some(Err(error)),
+        None => copied(true).map(Ok),
+    };
+    let while_silent = async {
+        Box::pin(node.table_copies.until_silent(node, client.region())).await;
+        last_resort()
+    };
+    tokio::select! {
+        biased;
+        answer = share_or_ask_voters(node, client, query, consistency) => match answer {
+            Err(ClientError::Unavailable) => last_resort().unwrap_or(Err(ClientError::Unavailable)),
+            answer => Ok((answer?, None)),
+        },
+        Some(answer) = while_silent, if may_use_copy => answer,
+    }
+}
+
+/// Ends when this node knows that a read with a quorum will fail. A reader that accepts older data need not wait for that failure.
+pub async fn until_offline(node: &NodeHandle, region: &Arc<str>) {
+    // The link may just have returned.
+    tokio::time::sleep(OFFLINE_GRACE).await;
+    tokio::select! {
+        // Only this region has the voters of the control plane.
+        _ = node.wait_for_view(|view| view.condition.degraded), if **region == *RegionName::GLOBAL => {}
+        () = node.table_copies.until_silent(node, region) => {}
     }
 }
 
@@ -249,6 +292,7 @@ async fn ask_voters(
     let is_linearizable = consistency == Consistency::Latest;
     let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode_exact(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
+    node.table_copies.silence.note_answer(client.region());
     match codec::decode::<RegionAnswer, MAX_ANSWER_BYTES>(&answer) {
         // The voter has waited for the stream, and the reader will ask again.
         Ok(missing @ RegionAnswer::Refused(RegionError::NoSuchStream { .. })) if waits_for_stream_aboard(node, query) => Ok(missing),

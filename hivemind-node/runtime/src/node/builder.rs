@@ -40,6 +40,8 @@ use crate::commands::Commands;
 use crate::driver::{Driver, DriverError};
 use crate::enroll::{JoinToken, own_addresses};
 use crate::handle::NodePublishError;
+use crate::handle::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
+use crate::handle::table_copies::CopyPrefixes;
 use crate::seeds::{DEFAULT_PORT, Seed};
 
 /// Configures a node. [`Node::join`] creates a builder that needs only a join token:
@@ -52,6 +54,7 @@ use crate::seeds::{DEFAULT_PORT, Seed};
 /// | what others may run on it | [`commands`](Self::commands) |
 /// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`site`](Self::site), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region) |
+/// | without a link | [`max_queue_size`](Self::max_queue_size), [`copy_prefixes`](Self::copy_prefixes) |
 /// | tuning | [`settings`](Self::settings) |
 ///
 /// Then [`start`](Self::start) it.
@@ -77,6 +80,8 @@ pub struct NodeBuilder {
     settings: Settings,
     transport_settings: TransportSettings,
     protocol_runtime: Option<Handle>,
+    max_queue_bytes: u64,
+    copy_prefixes: CopyPrefixes,
 }
 
 /// The role of a node that takes part in a region. The cluster state says what it has to do there.
@@ -123,6 +128,8 @@ impl NodeBuilder {
             settings: Settings::default(),
             transport_settings: TransportSettings::default(),
             protocol_runtime: None,
+            max_queue_bytes: DEFAULT_MAX_BYTES,
+            copy_prefixes: CopyPrefixes::default(),
         }
     }
 
@@ -284,6 +291,18 @@ impl NodeBuilder {
     #[doc(hidden)]
     pub fn raft_group(mut self, group: InstalledGroup) -> Self {
         self.groups.push(group);
+        self
+    }
+
+    /// The disk space for the [queued events](hivemind_client::RegionClient::queue) of each region, in bytes. Default: 256 MiB.
+    pub fn max_queue_size(mut self, bytes: u64) -> Self {
+        self.max_queue_bytes = bytes;
+        self
+    }
+
+    /// Limits the node's copies of tables to some folders of keys. A read of other keys needs a voter. Default: all keys.
+    pub fn copy_prefixes(mut self, prefixes: CopyPrefixes) -> Self {
+        self.copy_prefixes = prefixes;
         self
     }
 
@@ -457,7 +476,10 @@ impl NodeBuilder {
             node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
         }
         spawn_registry_tasks(&node, reads_services);
-        node.table_copies.load(folder.clone(), cluster, &node).await;
+        node.table_copies.load(folder.clone(), cluster, self.copy_prefixes, &node).await;
+        if let Some(folder) = &folder {
+            EventQueue::of(&node).start(folder, self.max_queue_bytes);
+        }
         if let Some(ca_keys) = ca_keys {
             let folder = ca_keys.is_persistent().then_some(folder).flatten();
             let rng_seed = random_number()?;

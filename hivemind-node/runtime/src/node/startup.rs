@@ -29,6 +29,7 @@ use crate::ca_key_store::CaKeyStore;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
 use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
 use crate::feed::FeedSender;
+use crate::handle::event_queue::Queues;
 use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
@@ -207,6 +208,7 @@ pub(super) fn spawn_node(
         seeds,
         ca_keys,
         table_copies: TableCopies::new(&tasks),
+        queues: Arc::new(Queues::new(&tasks)),
         shared_waits: SharedWaits::default(),
         commands: commands_in,
         tunnels: Tunnels::default(),

@@ -72,6 +72,7 @@ static RESOURCES: &[&[Route]] = &[
     records::keys::ROUTES,
     records::protection::ROUTES,
     records::purge::ROUTES,
+    records::queue::ROUTES,
     records::salvage::ROUTES,
     records::sessions::ROUTES,
     records::streams::ROUTES,

@@ -25,6 +25,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_runtime::NodeHandle;
+use hivemind_runtime::outbox::{FOLDER, QUEUE_FOLDER};
 use hivemind_supervisor::{TaskOwner as _, TaskRun, TaskTracker};
 use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
@@ -38,8 +39,6 @@ pub use settings::{SourceAddress, SyslogServer, SyslogSource, SyslogTable, parse
 
 /// The second and third part of the subjects.
 pub const METHOD: &str = "event.syslogforwarding";
-/// The folder with the outboxes, in the data folder.
-const FOLDER: &str = "outbox";
 /// The maximum time to finish requests when the daemon stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -77,7 +76,7 @@ impl Syslog {
         let (counters, folder) = (&syslog.counters, data_dir.join(FOLDER));
         // A domain that is not in the settings any more may still have messages.
         let former = std::fs::read_dir(&folder).into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
-        let former = former.filter_map(|entry| entry.file_name().into_string().ok());
+        let former = former.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| name != QUEUE_FOLDER);
         let domains: BTreeSet<String> = settings.listen.iter().map(|source| source.domain.clone()).chain(former).collect();
         for domain in domains {
             let outbox = Arc::new(SharedOutbox::new(folder.join(&domain)));

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::saver::Saver;
 use super::stored_copies::StoredCopies;
-use super::{Contact, CopyPosition, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, has_replica};
+use super::{Contact, CopyPosition, CopyPrefixes, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, has_replica};
 use crate::handle::NodeHandle;
 
 /// The time between attempts while no voter answers.
@@ -28,7 +28,8 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 impl TableCopies {
     /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it before any program reads a table, and after
     /// [`TableCopies::keep`].
-    pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
+    pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, prefixes: CopyPrefixes, node: &NodeHandle) {
+        self.prefixes.get_or_init(|| prefixes);
         if let Some(folder) = folder {
             let now = Instant::now();
             let (stored, states) = database_thread::run(move || StoredCopies::open(&folder, cluster, now)).await;
@@ -37,6 +38,7 @@ impl TableCopies {
                 let entry = entries.tables.entry(id.clone()).or_default();
                 entry.copy = Some(state.copy);
                 entry.group = Some(state.group);
+                entry.prefixes = state.prefixes;
                 entry.updated = state.updated;
                 entry.notify(&id.table);
             }
@@ -44,6 +46,7 @@ impl TableCopies {
         }
         let ids: Vec<TableId> = self.entries().tables.keys().cloned().collect();
         for id in ids {
+            self.doubt(node, &id.region);
             self.start_follower(id, node);
         }
     }
@@ -75,7 +78,8 @@ impl TableCopies {
         let number = entries.counter;
         let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry { last_read: number, ..Entry::default() });
         entry.follower = FollowerState::Runs(number);
-        let position = entry.copy.as_ref().map(TableCopy::revision).zip(entry.group);
+        let position =
+            entry.copy.as_ref().map(TableCopy::revision).zip(entry.group).filter(|_| entry.prefixes == self.prefixes_for(&id.table));
         entries.evict(&id);
         drop(entries);
         // The copy has the rights of the node. Readers with other rights are checked one by one.
@@ -200,6 +204,7 @@ impl Follower {
                 // The copy stays until the salvage. Without it, the roles would take the table for empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
+                    self.copies.doubt(&self.node, &self.id.region);
                     sleep(RETRY_DELAY).await;
                     contact.ok_or(End::NotNeeded)
                 }
@@ -239,7 +244,8 @@ impl Follower {
     /// Continues after the copy if it is from this Raft group. Otherwise, lists all keys first.
     fn start_watcher(&mut self, group: GroupId) -> TableWatcher {
         let position = self.position.take().filter(|(_, known)| *known == group);
-        TableWatcher::new(&self.client, self.id.table.clone(), position.map(|(revision, _)| revision))
+        let filter = self.copies.prefixes_for(&self.id.table).filter().expect("the setting was checked");
+        TableWatcher::with_filter(&self.client, self.id.table.clone(), filter, position.map(|(revision, _)| revision))
     }
 
     /// Adds records to the copy.
@@ -271,6 +277,7 @@ impl Follower {
             }
             entry.copy = Some(copy);
             entry.group = Some(group);
+            entry.prefixes = self.copies.prefixes_for(&self.id.table);
             entry.list = counter;
             entry.listed_bytes = 0;
             has_changed = true;

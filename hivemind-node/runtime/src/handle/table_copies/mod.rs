@@ -7,13 +7,16 @@
 mod database;
 mod database_thread;
 mod follower;
+mod prefixes;
 mod saver;
+mod silence;
 mod stored_copies;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use hivemind_client::ClientError;
 use hivemind_core::ids::GroupId;
 use hivemind_core::regions::{ReadStart, RegionAnswer, RegionQuery, Revision, StreamName, TableCopy};
 use hivemind_core::time::Timestamp;
@@ -22,9 +25,12 @@ use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
+pub use self::prefixes::{CopyPrefixes, CopyPrefixesError};
+use self::silence::Silence;
 use self::stored_copies::{CopyState, CopyStates};
+use super::NodeHandle;
 
 /// The maximum number of tables that programs read.
 const MAX_TABLES: usize = 32;
@@ -34,6 +40,8 @@ const MAX_BYTES: u64 = 64 << 20;
 const STALE_AFTER: Duration = Duration::from_secs(8);
 /// A query waits this long for a change of a copy, as it would on a voter.
 const MAX_WAIT: Duration = Duration::from_secs(2);
+/// A read without an answer for this time makes the node check whether the voters are [silent](silence).
+const DOUBT_AFTER: Duration = Duration::from_millis(100);
 
 /// Identifies a table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +56,9 @@ pub(crate) struct TableCopies {
     entries: Arc<Mutex<Entries>>,
     /// Wakes the [saver], if the node has a data folder.
     unsaved: Arc<Notify>,
+    /// The setting of the node.
+    prefixes: Arc<OnceLock<CopyPrefixes>>,
+    pub(super) silence: Silence,
     tasks: TaskTracker,
 }
 
@@ -64,6 +75,8 @@ struct Entry {
     copy: Option<TableCopy>,
     /// The Raft group from which the copy is. A region that was created again has another one.
     group: Option<GroupId>,
+    /// The keys that the copy has. After a change of the setting, they differ from it until all keys are listed again.
+    prefixes: CopyPrefixes,
     /// See [`CopyState::list`].
     list: u64,
     /// See [`CopyState::deletions`].
@@ -158,7 +171,13 @@ impl Entry {
 impl TableCopies {
     /// A node without copies. `tasks` counts the tasks that follow tables.
     pub(crate) fn new(tasks: &TaskTracker) -> Self {
-        TableCopies { entries: Arc::default(), unsaved: Arc::default(), tasks: tasks.clone() }
+        TableCopies {
+            entries: Arc::default(),
+            unsaved: Arc::default(),
+            prefixes: Arc::default(),
+            silence: Silence::default(),
+            tasks: tasks.clone(),
+        }
     }
 
     /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state. A table that
@@ -175,6 +194,45 @@ impl TableCopies {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The keys of a table that the node wants. Roles and routes need the whole registry.
+    fn prefixes_for(&self, table: &StreamName) -> CopyPrefixes {
+        self.prefixes.get().filter(|_| table.as_str() != hivemind_api::registry::TABLE).cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn has_copy(&self, region: &Arc<str>, table: &StreamName) -> bool {
+        self.entries().tables.get(&TableId { region: Arc::clone(region), table: table.clone() }).is_some_and(|entry| entry.copy.is_some())
+    }
+
+    /// The error for a query that no voter answers, if the copy of its table leaves out some of its keys.
+    pub(crate) fn refusal(&self, region: &Arc<str>, query: &RegionQuery) -> Option<ClientError> {
+        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return None };
+        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let copied = self.entries().tables.get(&id).filter(|entry| entry.copy.is_some())?.prefixes.clone();
+        let prefixes = [self.prefixes_for(stream), copied].into_iter().find(|prefixes| !prefixes.covers(query))?;
+        Some(ClientError::NotCopied { prefixes: prefixes.to_string() })
+    }
+
+    /// Ends when no voter of the region answers. A read waits for it beside its answer. Without a copy of a table, it never ends.
+    pub(crate) async fn until_silent(&self, node: &NodeHandle, region: &Arc<str>) {
+        if !self.silence.is_silent(region) {
+            sleep(DOUBT_AFTER).await;
+            self.doubt(node, region);
+            self.silence.until_silent(region).await;
+        }
+    }
+
+    /// Checks whether the voters are silent, if copies could answer in their place.
+    fn doubt(&self, node: &NodeHandle, region: &Arc<str>) {
+        let has_copies = self.entries().tables.iter().any(|(id, entry)| id.region == *region && entry.copy.is_some());
+        if has_copies && !node.view().is_some_and(|view| has_replica(&view, region)) {
+            self.silence.doubt(node, region, &self.tasks);
+        }
+    }
+
+    fn stale_since(&self, id: &TableId, entry: &Entry) -> Option<Timestamp> {
+        if self.silence.is_silent(&id.region) { Some(entry.updated) } else { entry.stale_since() }
+    }
+
     /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the result is `None` if it is not known yet whether the
     /// copy is up to date.
     pub(crate) fn answer(
@@ -189,8 +247,8 @@ impl TableCopies {
         let id = TableId { region: Arc::clone(region), table: stream.clone() };
         let (copy, stale_since) = {
             let entries = self.entries();
-            let entry = entries.tables.get(&id)?;
-            let stale_since = entry.stale_since();
+            let entry = entries.tables.get(&id).filter(|entry| entry.prefixes.covers(query) && self.prefixes_for(stream).covers(query))?;
+            let stale_since = self.stale_since(&id, entry);
             let is_usable = stale_since.is_none() || matches!(entry.contact, Contact::Lost);
             if !is_last_resort && (!is_usable || has_replica(view, region)) {
                 return None;
@@ -237,7 +295,7 @@ impl TableCopies {
             let copy = entry.copy.as_ref()?;
             let (region, table) = (Arc::clone(&id.region), id.table.clone());
             let (revision, keys, bytes) = (copy.revision(), copy.len(), copy.bytes());
-            Some(CopyStatus { region, table, revision, keys, bytes, stale_since: entry.stale_since() })
+            Some(CopyStatus { region, table, revision, keys, bytes, stale_since: self.stale_since(id, entry) })
         };
         entries.tables.iter().filter_map(status).collect()
     }
@@ -248,7 +306,10 @@ impl Entries {
     fn states(&self) -> CopyStates {
         let state = |(id, entry): (&TableId, &Entry)| {
             let Entry { updated, list, deletions, .. } = *entry;
-            Some((id.clone(), CopyState { copy: entry.copy.clone()?, group: entry.group?, updated, list, deletions }))
+            Some((
+                id.clone(),
+                CopyState { copy: entry.copy.clone()?, group: entry.group?, prefixes: entry.prefixes.clone(), updated, list, deletions },
+            ))
         };
         self.tables.iter().filter_map(state).collect()
     }

@@ -152,7 +152,9 @@ async fn keys_at(region: &RegionAccess<'_>, query: RegionQuery, revision: Revisi
     }
     has_feature?;
     let key = key_of(&region.client, &query, Some(revision), region.consistency());
-    let page = region.wait_for_page(Box::pin(region.request.app.record_reads.share(key, || ask_at(region, query, revision)))).await?;
+    let page = region
+        .wait_for_page(region.consistency(), Box::pin(region.request.app.record_reads.share(key, || ask_at(region, query, revision))))
+        .await?;
     if page.has_gap {
         let detail = format!("the table does not know its keys of revision {revision}; list them again without `revision`");
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));

@@ -5,6 +5,7 @@ pub(super) mod keys;
 pub(super) mod protection;
 pub(super) mod purge;
 pub(super) mod queries;
+pub(super) mod queue;
 mod record_stream;
 pub(crate) mod retries;
 pub(super) mod salvage;
@@ -92,7 +93,27 @@ impl<'a> RegionAccess<'a> {
     /// What the client may not read of the keys that start with `prefix`.
     async fn left_out(&self, table: &StreamName, prefix: &str) -> Result<LeftOut, ApiError> {
         let keys = KeyClient { node: &self.request.app.handle, region: self.client.clone() };
-        self.in_time(keys.left_out(table, prefix, self.consistency()), ClientError::Unavailable).await
+        let read = self.unless_offline(self.consistency(), Box::pin(keys.left_out(table, prefix, self.consistency())));
+        self.in_time(read, ClientError::Unavailable).await
+    }
+
+    /// Ends a read with a quorum early if this host is offline, and the client then takes older data.
+    fn unless_offline<'r, T: Send + 'r>(
+        &'r self,
+        consistency: Consistency,
+        read: BoxFuture<'r, Result<T, ClientError>>,
+    ) -> BoxFuture<'r, Result<T, ClientError>> {
+        let takes_older_data = self.request.is_read && (self.reads_copies || self.request.headers.contains_key(hivemind_api::FAIL_FAST));
+        if consistency == Consistency::Stale || !takes_older_data {
+            return read;
+        }
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                result = read => result,
+                () = hivemind_runtime::until_offline(&self.request.app.handle, self.client.region()) => Err(ClientError::Unavailable),
+            }
+        })
     }
 
     fn consistency(&self) -> Consistency {
@@ -116,11 +137,15 @@ impl<'a> RegionAccess<'a> {
 
     /// Reads a page in its turn.
     async fn page(&self, query: &RegionQuery, consistency: Consistency) -> Result<Records, ApiError> {
-        self.wait_for_page(Box::pin(self.request.app.record_reads.read(&self.client, query, consistency))).await
+        self.wait_for_page(consistency, Box::pin(self.request.app.record_reads.read(&self.client, query, consistency))).await
     }
 
-    async fn wait_for_page(&self, read: BoxFuture<'_, Result<Records, ClientError>>) -> Result<Records, ApiError> {
-        let read = patience::wait_for(&self.request.app, read);
+    async fn wait_for_page(
+        &self,
+        consistency: Consistency,
+        read: BoxFuture<'_, Result<Records, ClientError>>,
+    ) -> Result<Records, ApiError> {
+        let read = patience::wait_for(&self.request.app, self.unless_offline(consistency, read));
         // The number of connections limits the memory of request bodies.
         let page = if self.request.body.is_empty() { self.request.wait_aside(read).await } else { read.await };
         page.unwrap_or(Err(ClientError::Busy)).map_err(api_error)
@@ -373,7 +398,8 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
         ClientError::Busy => ApiErrorKind::TooMany,
         ClientError::TooLarge { .. } => ApiErrorKind::TooLarge,
         ClientError::NoSuchRegion { .. } => ApiErrorKind::NotFound,
-        ClientError::NotReady { .. } | ClientError::Unavailable => ApiErrorKind::NoQuorum,
+        ClientError::NotReady { .. } | ClientError::Unavailable | ClientError::NotCopied { .. } => ApiErrorKind::NoQuorum,
+        ClientError::QueueFull { .. } | ClientError::QueueUnusable { .. } => ApiErrorKind::Conflict,
         ClientError::OutcomeUnknown | ClientError::AnswerForgotten => ApiErrorKind::OutcomeUnknown,
         _ => ApiErrorKind::Unavailable,
     };

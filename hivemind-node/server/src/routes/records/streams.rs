@@ -22,7 +22,7 @@ use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
 
 pub(super) const STREAM: Parameter = Parameter::in_path("stream", "The name of a stream or table.", &[Rule::Pattern(STREAM_PATTERN)]);
-const SUBJECT: Parameter = Parameter::in_path(
+pub(super) const SUBJECT: Parameter = Parameter::in_path(
     "subject",
     "What the record is about: parts with dots between them, or with slashes in a table.",
     &[Rule::Pattern(KEY_PATTERN)],
@@ -237,7 +237,7 @@ async fn append_batch(request: &RequestContext) -> Result<Response, ApiError> {
     write(request, records.into_iter().map(new_record).collect::<Result<_, _>>()?).await
 }
 
-fn new_record(record: model::NewRecord) -> Result<NewRecord, ApiError> {
+pub(super) fn new_record(record: model::NewRecord) -> Result<NewRecord, ApiError> {
     let model::NewRecord { subject, text, base64, expected, ttl_s, deleted } = record;
     let body = match (text, base64) {
         (Some(_), Some(_)) => return Err(bad_body(format!("the record {subject} has both `text` and `base64`"))),

@@ -15,8 +15,8 @@ use hivemind_core::wire::codec;
 use hivemind_storage::read_cache;
 use tokio::time::Instant;
 
-use super::TableId;
 use super::database::{Change, Database, DatabaseError, MAX_CHANGE_BYTES};
+use super::{CopyPrefixes, TableId};
 
 /// The folder of the database, in the data folder.
 const FOLDER: &str = "table-copies";
@@ -40,12 +40,15 @@ const RETRY_DELAY: Duration = Duration::from_secs(60);
 type StoredKey = (String, StreamName, Option<Subject>);
 /// The cluster and the Raft group that the copy is from, up to which revision it is complete, and when a voter answered last.
 type Head = (ClusterId, GroupId, Revision, Timestamp);
+/// The head of a copy that has only some keys. Earlier versions cannot decode it, so they never take such a copy for the whole table.
+type LimitedHead = (Head, CopyPrefixes);
 
 /// A copy at one moment. It shares its memory with later states.
 #[derive(Clone, Debug)]
 pub(super) struct CopyState {
     pub(super) copy: TableCopy,
     pub(super) group: GroupId,
+    pub(super) prefixes: CopyPrefixes,
     /// The last time at which a voter answered.
     pub(super) updated: Timestamp,
     /// Identifies the list of all keys from which the copy continues. Only states with the same one are compared.
@@ -218,7 +221,8 @@ fn change(id: &TableId, key: &Subject, record: Option<&Arc<Record>>) -> Change {
 impl CopyState {
     fn head(&self, cluster: ClusterId, id: &TableId) -> Change {
         let head: Head = (cluster, self.group, self.copy.revision(), self.updated);
-        (stored_key(id, None), Some(codec::encode(&head).into()))
+        let encoded = if self.prefixes.is_all() { codec::encode(&head) } else { codec::encode(&(head, &self.prefixes)) };
+        (stored_key(id, None), Some(encoded.into()))
     }
 
     fn all_changes(&self, cluster: ClusterId, id: &TableId) -> impl Iterator<Item = Change> {
@@ -241,10 +245,15 @@ impl Difference<'_> {
     }
 }
 
+fn decode_head(bytes: &[u8]) -> Option<LimitedHead> {
+    let whole = codec::decode::<Head, MAX_CHANGE_BYTES>(bytes).map(|head| (head, CopyPrefixes::default()));
+    whole.or_else(|_| codec::decode::<LimitedHead, MAX_CHANGE_BYTES>(bytes)).ok()
+}
+
 /// What the stored changes add up to. A copy counts only if it has a head.
 #[derive(Default)]
 struct FoundCopies {
-    heads: BTreeMap<TableId, Head>,
+    heads: BTreeMap<TableId, LimitedHead>,
     records: BTreeMap<TableId, BTreeMap<Subject, Arc<Record>>>,
 }
 
@@ -259,7 +268,7 @@ impl FoundCopies {
                 Some(record) => records.insert(subject, Arc::new(record)),
                 None => records.remove(&subject),
             };
-        } else if let Some(head) = value.and_then(|value| codec::decode::<Head, MAX_CHANGE_BYTES>(&value).ok()) {
+        } else if let Some(head) = value.and_then(|value| decode_head(&value)) {
             self.heads.insert(id, head);
         } else {
             self.heads.remove(&id);
@@ -269,7 +278,7 @@ impl FoundCopies {
 
     fn into_states(mut self, own_cluster: ClusterId) -> CopyStates {
         let mut states = CopyStates::new();
-        for (id, (cluster, group, revision, updated)) in self.heads {
+        for (id, ((cluster, group, revision, updated), prefixes)) in self.heads {
             if cluster != own_cluster {
                 continue;
             }
@@ -278,7 +287,7 @@ impl FoundCopies {
                 copy.add(&record);
             }
             copy.set_revision(revision);
-            states.insert(id, CopyState { copy, group, updated, list: 0, deletions: 0 });
+            states.insert(id, CopyState { copy, group, prefixes, updated, list: 0, deletions: 0 });
         }
         states
     }

@@ -37,7 +37,10 @@ impl Host {
 
     fn begin_list(&mut self, list: u64) {
         let copy = TableCopy::new(id().table);
-        self.states.insert(id(), CopyState { copy, group: GroupId(1), updated: Timestamp(9), list, deletions: 0 });
+        self.states.insert(
+            id(),
+            CopyState { copy, group: GroupId(1), prefixes: CopyPrefixes::default(), updated: Timestamp(9), list, deletions: 0 },
+        );
     }
 
     /// An empty body deletes the key.
@@ -114,6 +117,7 @@ const REMOVALS: [Removal; 6] = [
 fn the_encoding_of_table_copies_is_as_released() {
     let format = hivemind_types::testing::Format::new("table-copies", 1_u8);
     format.with::<StoredKey>("Key").with::<Head>("Head").with::<Record>("Record").assert_unchanged();
+    hivemind_types::testing::Format::new("limited-table-copies", 1_u8).with::<LimitedHead>("Head").assert_unchanged();
 }
 
 #[test]

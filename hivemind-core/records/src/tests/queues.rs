@@ -1,0 +1,40 @@
+//! Batches from the queues of hosts.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use hivemind_types::ids::NodeName;
+use hivemind_types::time::Timestamp;
+
+use crate::host_queues::{QueuedBatch, QueuedEvent};
+use crate::later::{self, LaterCommand};
+use crate::replicated_data::ReplicatedData as _;
+use crate::{RegionState, StreamConfig, StreamName, Subject};
+
+const DAY_MS: u64 = 86_400_000;
+
+#[test]
+fn a_month_old_event_is_written_once_and_kept_from_its_arrival_also_after_a_snapshot() {
+    let now = Timestamp(31 * DAY_MS);
+    let log = StreamName::new("log").unwrap();
+    let mut region = RegionState::new();
+    for command in [LaterCommand::Upgrade, LaterCommand::BeginSessions, LaterCommand::BeginPacing] {
+        region.apply(&later::encode(&command), now);
+    }
+    region.configure_stream(log.clone(), StreamConfig::events(), true, now).unwrap();
+    let batch = |ids: Range<u128>, needs_previous| QueuedBatch {
+        needs_previous,
+        events: ids.clone().map(|_| QueuedEvent::new(Subject::new("a").unwrap(), Bytes::new(), Timestamp(DAY_MS))).collect(),
+        ..QueuedBatch::new(NodeName::new("ship1").unwrap(), log.clone(), "ship1".into(), ids.start)
+    };
+    assert_eq!(region.write_queued(batch(12..14, true), now).unwrap(), 0, "it has overtaken the first batch");
+    assert_eq!(region.write_queued(batch(10..12, false), now).unwrap(), 2);
+
+    let mut snapshot = Vec::new();
+    assert!(region.encode_part(&mut None, usize::MAX, &mut snapshot));
+    let mut region = RegionState::decode(&snapshot).unwrap();
+    assert_eq!(region.write_queued(batch(11..14, true), now).unwrap(), 3);
+    assert_eq!(region.write_queued(batch(10..10, false), now).unwrap(), 4);
+    let records = region.stream(&log).unwrap().exact((1..=9).map(crate::Revision)).unwrap();
+    assert_eq!(records.iter().map(|record| record.time).collect::<Vec<_>>(), [Timestamp(DAY_MS); 4]);
+}

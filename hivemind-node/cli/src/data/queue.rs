@@ -1,0 +1,121 @@
+//! `hivemind queue`: shows the events that wait on hosts, and retries or drops those that are set aside.
+
+use clap::{Args, Subcommand};
+use hivemind_api::model::{EventCount, HostQueue, HostQueues, OwnQueue, SetAsideEvent};
+use hivemind_api::text_table::table;
+use hivemind_core::regions::StreamName;
+use serde_json::{Value, json};
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::system_clock::format_time;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::{Printer, shortened};
+
+/// Subcommands of `hivemind queue`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum QueueSubcommand {
+    /// List the length that each host has last reported
+    #[command(after_help = "Example:\n  hivemind queue list")]
+    List,
+    /// Show this host's queue, and the events that it has set aside. With --json also their whole content
+    #[command(after_help = "Example:\n  hivemind queue show")]
+    Show,
+    /// Queue the events again that this host has set aside
+    #[command(after_help = "Example:\n  hivemind queue retry")]
+    Retry {
+        /// The events to retry.
+        #[command(flatten)]
+        selection: EventSelection,
+        /// Write them with your name and rights, for example because their credential has ended
+        #[arg(long)]
+        adopt: bool,
+    },
+    /// Delete the events that this host has set aside
+    #[command(alias = "delete", after_help = "Example:\n  hivemind queue drop --stream orders")]
+    Drop {
+        /// The events to delete.
+        #[command(flatten)]
+        selection: EventSelection,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// Some of the events that are set aside.
+#[derive(Clone, Debug, Args)]
+pub struct EventSelection {
+    /// Id of one event. Default: all
+    id: Option<String>,
+    /// Only the events for this stream
+    #[arg(long, value_name = "NAME", value_parser = StreamName::new)]
+    stream: Option<StreamName>,
+}
+
+impl EventSelection {
+    fn to_body(&self) -> Value {
+        json!({ "id": self.id, "stream": self.stream.as_ref().map(StreamName::as_str) })
+    }
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &QueueSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        QueueSubcommand::List => list(client, printer).await,
+        QueueSubcommand::Show => show(client, printer).await,
+        QueueSubcommand::Retry { selection, adopt } => {
+            let mut body = selection.to_body();
+            body["adopt"] = (*adopt).into();
+            let retried: EventCount = client.post("/api/v1/host/set-aside/retry", &body).await?;
+            printer.result(&retried, |retried| format!("queued {} again\n", events_text(retried.count)))
+        }
+        QueueSubcommand::Drop { selection, yes } => {
+            if !yes {
+                printer.note("this deletes the selected events that are set aside; only this host has them");
+            }
+            confirm(*yes, printer)?;
+            let dropped: EventCount = client.post("/api/v1/host/set-aside/drop", &selection.to_body()).await?;
+            printer.result(&dropped, |dropped| format!("dropped {}\n", events_text(dropped.count)))
+        }
+    }
+}
+
+pub(super) fn events_text(count: u64) -> String {
+    format!("{count} {}", if count == 1 { "event" } else { "events" })
+}
+
+async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let all: HostQueues = client.get("/api/v1/queues").await?;
+    let row = |queue: &HostQueue| {
+        vec![queue.host.clone(), queue.waiting.to_string(), queue.set_aside.to_string(), format_time(Some(queue.time_ms))]
+    };
+    printer.data(&all, |all| table(&["HOST", "WAITING", "SET ASIDE", "LAST HEARD"], all.queues.iter().map(row)))
+}
+
+async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let mut queue: OwnQueue = client.get("/api/v1/host/queue").await?;
+    while let Some(after) = queue.next {
+        let page: OwnQueue = client.get(&format!("/api/v1/host/queue?after={after}")).await?;
+        queue.events.extend(page.events);
+        queue.next = page.next;
+    }
+    printer.data(&queue, |queue| {
+        let groups = queue.events.chunk_by(|one, next| one.region == next.region && one.reason == next.reason);
+        format!("{} waiting, {} set aside\n{}", queue.waiting, queue.set_aside, groups.map(group_text).collect::<String>())
+    })
+}
+
+/// Events with the same region and reason.
+fn group_text(events: &[SetAsideEvent]) -> String {
+    let SetAsideEvent { region, reason, id, .. } = &events[0];
+    let heading = format!("\n{} for the region {region}: {reason}\n", events_text(events.len() as u64));
+    if id.is_none() {
+        return heading;
+    }
+    let row = |event: &SetAsideEvent| {
+        let [id, stream, subject, author] =
+            [&event.id, &event.stream, &event.subject, &event.author].map(|text| text.clone().unwrap_or_default());
+        vec![id, format_time(event.time_ms), stream, subject, author, shortened(event.text.as_deref().unwrap_or("(binary)"))]
+    };
+    heading + &table(&["ID", "QUEUED", "STREAM", "SUBJECT", "AUTHOR", "CONTENT"], events.iter().map(row))
+}

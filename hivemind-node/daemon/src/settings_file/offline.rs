@@ -1,0 +1,34 @@
+//! The settings for the time without a link.
+
+use hivemind_runtime::{CopyPrefixes, NodeBuilder};
+
+use super::toml_document::SettingsDocument;
+
+/// The largest setting `max_queue_size`, in bytes. Each start reads the whole queue.
+const MAX_QUEUE_BYTES: u64 = 4 << 30;
+
+#[derive(Clone, Debug)]
+pub(crate) struct OfflineSettings {
+    max_queue_bytes: u64,
+    copy_prefixes: CopyPrefixes,
+}
+
+impl OfflineSettings {
+    /// `document` gets the errors.
+    pub(super) fn read(document: &mut SettingsDocument) -> Self {
+        let max_queue_bytes = document.get("max_queue_size", |value| value.size(1 << 20, MAX_QUEUE_BYTES));
+        let copy_prefixes = document.get("copy_prefixes", |value| CopyPrefixes::new(value.texts()?).map_err(|error| error.to_string()));
+        OfflineSettings { max_queue_bytes: max_queue_bytes.unwrap_or_default(), copy_prefixes: copy_prefixes.unwrap_or_default() }
+    }
+
+    pub(crate) fn apply_to(&self, builder: NodeBuilder) -> NodeBuilder {
+        builder.max_queue_size(self.max_queue_bytes).copy_prefixes(self.copy_prefixes.clone())
+    }
+
+    /// The settings that differ in `new`. All of them apply after a restart.
+    pub(crate) fn changes(&self, new: &Self) -> impl Iterator<Item = String> {
+        let size = (self.max_queue_bytes != new.max_queue_bytes).then_some("max_queue_size");
+        let prefixes = (self.copy_prefixes != new.copy_prefixes).then_some("copy_prefixes");
+        size.into_iter().chain(prefixes).map(str::to_owned)
+    }
+}

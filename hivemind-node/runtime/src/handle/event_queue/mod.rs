@@ -1,0 +1,286 @@
+//! The events that programs have queued on this host. Each region has an [outbox](crate::outbox) for them, and a [sender].
+
+mod entry;
+mod length_reports;
+mod region_queue;
+mod sender;
+mod store;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::{fs, io};
+
+use hivemind_api::model::SetAsideEvent;
+use hivemind_client::later::{QueueLength, QueuedBatch, QueuedEvent};
+use hivemind_client::{ClientError, NodeSide as _, RegionClient};
+use hivemind_core::groups::AccessError;
+use hivemind_core::keys::hash;
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{NewRecord, RegionError, StreamName};
+use hivemind_core::wire::access::CredentialId;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, SITES};
+use hivemind_core::wire::region::RegionName;
+use hivemind_records::access::AccessRules;
+use hivemind_supervisor::TaskTracker;
+use tokio::sync::watch;
+
+use self::entry::{Caller, Entry, SealedCredential, SetAside};
+use self::length_reports::report_lengths;
+use self::region_queue::{Lengths, RegionQueue, total};
+use self::sender::Sender;
+use self::store::{Fate, NewEvents};
+use super::NodeHandle;
+use super::group_calls::group_of;
+use crate::outbox::{FOLDER, QUEUE_FOLDER};
+
+/// The default of the maximum size of the events for one region, in bytes.
+pub(crate) const DEFAULT_MAX_BYTES: u64 = 256 << 20;
+/// A page of the events that are set aside ends at this number, or at this size of their bodies.
+const PAGE_EVENTS: usize = 1_000;
+const PAGE_BYTES: usize = 512 << 10;
+
+/// What all handles of a node share.
+#[derive(Debug)]
+pub(crate) struct Queues {
+    /// Not set for a node without a data folder.
+    storage: OnceLock<Storage>,
+    regions: Mutex<BTreeMap<Arc<str>, Arc<RegionQueue>>>,
+    lengths: watch::Sender<Lengths>,
+    tasks: TaskTracker,
+}
+
+#[derive(Debug)]
+struct Storage {
+    folder: PathBuf,
+    max_bytes: u64,
+}
+
+impl Queues {
+    pub(crate) fn new(tasks: &TaskTracker) -> Self {
+        Queues { storage: OnceLock::new(), regions: Mutex::default(), lengths: watch::Sender::default(), tasks: tasks.clone() }
+    }
+
+    fn regions(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Arc<RegionQueue>>> {
+        self.regions.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Selects events that are set aside. The default selects all.
+#[derive(Clone, Debug, Default)]
+pub struct Selection {
+    /// Only the event with this id.
+    pub id: Option<u128>,
+    /// Only those for this stream.
+    pub stream: Option<StreamName>,
+    /// Only those that this credential has queued.
+    pub credential: Option<CredentialId>,
+}
+
+impl Selection {
+    fn includes(&self, item: &SetAside) -> bool {
+        let entry = item.entry.as_ref();
+        let credential = entry.and_then(|entry| entry.caller.credential.as_ref()).map(|sealed| sealed.id);
+        self.id.is_none_or(|id| entry.is_some_and(|entry| entry.id == id))
+            && self.stream.as_ref().is_none_or(|stream| entry.is_some_and(|entry| entry.stream == *stream))
+            && self.credential.is_none_or(|id| credential == Some(id))
+    }
+}
+
+/// What to do with events that are set aside.
+#[derive(Clone, Copy, Debug)]
+pub enum Disposal<'a> {
+    /// Queue them again, with the rights of their callers.
+    Retry,
+    /// Queue them again, with the name and the rights of this client.
+    Adopt(&'a RegionClient),
+    /// Delete them.
+    Drop,
+}
+
+/// The queue of a node. [`RegionClient::queue`] adds events to it.
+#[derive(Clone, Copy, Debug)]
+pub struct EventQueue<'a> {
+    node: &'a NodeHandle,
+}
+
+impl<'a> EventQueue<'a> {
+    /// The queue of this node.
+    pub fn of(node: &'a NodeHandle) -> Self {
+        EventQueue { node }
+    }
+
+    /// Keeps the events in this data folder, and sends those that it has already.
+    pub(crate) fn start(self, data_folder: &Path, max_bytes: u64) {
+        let queues = &self.node.queues;
+        let storage = queues.storage.get_or_init(|| Storage { folder: data_folder.join(FOLDER).join(QUEUE_FOLDER), max_bytes });
+        match fs::read_dir(&storage.folder) {
+            Ok(entries) => {
+                for region in entries.flatten().filter_map(|entry| RegionName::new(entry.file_name().to_str()?).ok()) {
+                    self.queue_for(&region.as_str().into(), storage);
+                }
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => {
+                let problem =
+                    format!("cannot read the queued events in {}: {error}; repair that, and restart the daemon", storage.folder.display());
+                self.node.set_problems_of("queue", ProblemKind::Storage, Some(problem));
+            }
+        }
+        let state = (self.node.clone(), queues.lengths.subscribe());
+        queues
+            .tasks
+            .supervise(self.node, "reports the length of the queue", state, |(node, lengths)| Box::pin(report_lengths(node, lengths)));
+    }
+
+    fn queue_for(self, region: &Arc<str>, storage: &Storage) -> Arc<RegionQueue> {
+        let NodeHandle { queues, problems, .. } = self.node;
+        let mut regions = queues.regions();
+        Arc::clone(regions.entry(Arc::clone(region)).or_insert_with(|| {
+            let queue =
+                Arc::new(RegionQueue::new(Arc::clone(region), storage.folder.join(&**region), queues.lengths.clone(), problems.clone()));
+            let job = format!("writes the queued events of the region {region}");
+            queues.tasks.supervise(self.node, &job, Sender::new(self.node, Arc::clone(&queue)), |sender| Box::pin(sender.run()));
+            queue
+        }))
+    }
+
+    fn all_queues(self) -> Vec<Arc<RegionQueue>> {
+        self.node.queues.regions().values().cloned().collect()
+    }
+
+    /// See [`RegionClient::queue`].
+    pub(crate) async fn add(
+        self,
+        client: &RegionClient,
+        stream: &StreamName,
+        records: &[NewRecord],
+        key: Option<&str>,
+    ) -> Result<(), ClientError> {
+        let unusable = |reason: &str| ClientError::QueueUnusable { reason: reason.to_owned() };
+        let storage = self.node.queues.storage.get().ok_or_else(|| unusable("the node has no data folder"))?;
+        if !self.node.is_running() {
+            return Err(unusable("the node has stopped"));
+        }
+        let events = self.checked_events(client, stream, records)?;
+        let caller = self.caller_of(client)?;
+        let digest = key.map(|key| {
+            let credential = caller.credential.as_ref().map(|sealed| sealed.id);
+            let request = codec::encode(&(key, credential, &caller.author, stream, records));
+            u128::from_be_bytes(*hash(&[&request]).0.first_chunk().expect("a hash has 32 bytes"))
+        });
+        let new = NewEvents { stream: stream.clone(), caller, digest, events };
+        let limit = storage.max_bytes;
+        let has_room = self.queue_for(client.region(), storage).run(move |store| store.add(new, limit)).await?;
+        if has_room { Ok(()) } else { Err(ClientError::QueueFull { limit }) }
+    }
+
+    /// Refuses what the region would refuse, as far as this node knows.
+    fn checked_events(self, client: &RegionClient, stream: &StreamName, records: &[NewRecord]) -> Result<Vec<QueuedEvent>, ClientError> {
+        let not_a_member = || ClientError::QueueUnusable { reason: "the node is not a member yet".to_owned() };
+        let view = self.node.view().ok_or_else(not_a_member)?;
+        if let Some(feature) = [SITES, RECORDS_3, SESSIONS, RECORDS_2].into_iter().find(|feature| !view.cluster_state.has_feature(feature))
+        {
+            let reason = format!("it needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why");
+            return Err(ClientError::QueueUnusable { reason });
+        }
+        if let Err(error @ ClientError::NoSuchRegion { .. }) = group_of(self.node, client.region()) {
+            return Err(error);
+        }
+        let now = self.node.wall_time();
+        let mut rules = AccessRules::of(&view.cluster_state).for_region(client.region());
+        rules.set_time(now);
+        let mut batch = QueuedBatch::new(self.node.status().machine.name, stream.clone(), Arc::clone(client.author()), 0);
+        for record in records {
+            if record.expected.is_some() || record.lifetime_ms.is_some() || record.is_deletion {
+                let reason = "a queued event cannot have a condition or a lifetime, or be a deletion".to_owned();
+                return Err(RegionError::InvalidSubject { text: record.subject.to_string(), reason }.into());
+            }
+            batch.events.push(QueuedEvent::new(record.subject.clone(), record.body.clone(), now));
+        }
+        batch.check(&rules.access(view.node, client.credential()).ok_or_else(not_a_member)?)?;
+        Ok(batch.events)
+    }
+
+    fn caller_of(self, client: &RegionClient) -> Result<Caller, ClientError> {
+        let author = Arc::clone(client.author());
+        let Some(secret) = client.credential() else { return Ok(Caller { author, credential: None }) };
+        let id = self
+            .node
+            .view()
+            .and_then(|view| Some(view.cluster_state.credential_table().find_valid(&secret.hash(), self.node.wall_time())?.id));
+        let id = id.ok_or(RegionError::Denied(AccessError::UnknownCredential))?;
+        Ok(Caller { author, credential: Some(SealedCredential::seal(id, secret, self.node.identity().keys())) })
+    }
+
+    /// The events for all regions. Just after the start, it lacks those whose files are still being checked.
+    pub fn length(self) -> QueueLength {
+        total(&self.node.queues.lengths.borrow())
+    }
+
+    /// A page of the selected events that are set aside, without the first `skipped` ones. The page after the last one is empty.
+    ///
+    /// # Errors
+    /// [`ClientError::QueueUnusable`].
+    pub async fn set_aside(self, selection: &Selection, mut skipped: u64) -> Result<Vec<SetAsideEvent>, ClientError> {
+        for queue in self.all_queues() {
+            let region = Arc::clone(&queue.region);
+            let selection = selection.clone();
+            let (page, rest) = queue.run(move |store| page_of(store.set_aside()?, &region, &selection, skipped)).await?;
+            if !page.is_empty() {
+                return Ok(page);
+            }
+            skipped = rest;
+        }
+        Ok(Vec::new())
+    }
+
+    /// Retries or drops the selected events, and returns their number. A damaged one can only be dropped.
+    ///
+    /// # Errors
+    /// [`ClientError::QueueUnusable`].
+    pub async fn dispose(self, selection: &Selection, disposal: Disposal<'_>) -> Result<u64, ClientError> {
+        let drops = matches!(disposal, Disposal::Drop);
+        let mut count = 0;
+        for queue in self.all_queues() {
+            let selection = selection.clone();
+            let adopter = if let Disposal::Adopt(client) = disposal { Some(self.caller_of(client)?) } else { None };
+            let decide = move |item: SetAside| match item {
+                item if !selection.includes(&item) => Fate::Stays(item),
+                _ if drops => Fate::Dropped,
+                SetAside { entry: Some(entry), .. } => Fate::Waits(Entry { caller: adopter.clone().unwrap_or(entry.caller), ..entry }),
+                damaged => Fate::Stays(damaged),
+            };
+            count += queue.run(move |store| store.review(decide)).await?;
+        }
+        Ok(count)
+    }
+}
+
+/// Also returns how many events are still to be skipped.
+fn page_of(
+    items: impl Iterator<Item = io::Result<SetAside>>,
+    region: &str,
+    selection: &Selection,
+    mut skipped: u64,
+) -> io::Result<(Vec<SetAsideEvent>, u64)> {
+    let mut page = Vec::new();
+    let mut bytes = 0;
+    for item in items {
+        let item = item?;
+        if !selection.includes(&item) {
+            continue;
+        }
+        if skipped > 0 {
+            skipped -= 1;
+            continue;
+        }
+        bytes += item.entry.as_ref().map_or(0, |entry| entry.event.body.len());
+        page.push(item.into_json(region));
+        if page.len() >= PAGE_EVENTS || bytes >= PAGE_BYTES {
+            break;
+        }
+    }
+    Ok((page, skipped))
+}

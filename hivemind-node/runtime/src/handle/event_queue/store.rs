@@ -1,0 +1,177 @@
+//! The events for one region on the disk: those that wait, and those that were set aside.
+//!
+//! An event is added to its next place before it is removed from the last one. If a crash leaves it in both, the region recognizes its id.
+
+use std::io;
+use std::path::Path;
+
+use hivemind_client::later::{QueueLength, QueuedEvent};
+use hivemind_core::regions::StreamName;
+use hivemind_types::bounded_map::BoundedMap;
+use ring::rand::{SecureRandom as _, SystemRandom};
+
+use super::entry::{Caller, Entry, RequestProgress, SetAside};
+use crate::outbox::CheckedOutbox;
+
+/// The number of requests whose idempotency keys are remembered.
+const MAX_REQUESTS: usize = 16_384;
+/// Events that were set aside move in steps of this size.
+const STEP_BYTES: usize = 1 << 20;
+/// The approximate size of an event without its body.
+const EVENT_OVERHEAD: usize = 256;
+
+/// The events of one request.
+pub(super) struct NewEvents {
+    pub(super) stream: StreamName,
+    pub(super) caller: Caller,
+    /// Identifies the request, if it has an idempotency key.
+    pub(super) digest: Option<u128>,
+    pub(super) events: Vec<QueuedEvent>,
+}
+
+/// What happens to an event that was set aside.
+pub(super) enum Fate {
+    Stays(SetAside),
+    Waits(Entry),
+    Dropped,
+}
+
+/// All methods block.
+#[derive(Debug)]
+pub(super) struct Store {
+    waiting: CheckedOutbox<Entry>,
+    set_aside: CheckedOutbox<SetAside>,
+    /// The last requests whose events do not wait any more.
+    finished: CheckedOutbox<RequestProgress>,
+    /// The numbers of queued events of the last requests.
+    requests: BoundedMap<u128, u32, MAX_REQUESTS>,
+    next_id: u128,
+    /// Whether events were refused for lack of room since some have last left.
+    pub(super) is_full: bool,
+}
+
+impl Store {
+    pub(super) fn open(folder: &Path) -> io::Result<Self> {
+        // The ids do not continue those on the disk, because a folder that was restored from a backup would use some twice.
+        let mut random = [0; 16];
+        SystemRandom::new().fill(&mut random[1..]).map_err(|_| io::Error::other("the system has no random numbers"))?;
+        let mut store = Store {
+            waiting: CheckedOutbox::open(folder.join("waiting"))?,
+            set_aside: CheckedOutbox::open(folder.join("set-aside"))?,
+            finished: CheckedOutbox::open(folder.join("requests"))?,
+            requests: BoundedMap::default(),
+            next_id: u128::from_be_bytes(random),
+            is_full: false,
+        };
+        let of_waiting = store.waiting.items()?.map(|entry| entry.map(|entry| entry?.request));
+        for request in store.finished.items()?.chain(of_waiting) {
+            if let Some(RequestProgress { digest, events }) = request? {
+                store.requests.insert(digest, events);
+            }
+        }
+        Ok(store)
+    }
+
+    pub(super) fn length(&self) -> QueueLength {
+        QueueLength::new(self.waiting.count(), self.set_aside.count())
+    }
+
+    /// Adds the events that no earlier attempt of the request has added. Returns `false` if the store would exceed `max_bytes`.
+    pub(super) fn add(&mut self, new: NewEvents, max_bytes: u64) -> io::Result<bool> {
+        let NewEvents { stream, caller, digest, events } = new;
+        let known = digest.and_then(|digest| self.requests.get(&digest).copied()).unwrap_or_default();
+        let mut entries = Vec::new();
+        for (event, events) in events.into_iter().zip(1..).skip(known as usize) {
+            let request = digest.map(|digest| RequestProgress { digest, events });
+            let id = self.next_id + entries.len() as u128;
+            entries.push(Entry { id, stream: stream.clone(), caller: caller.clone(), request, event });
+        }
+        let used = self.waiting.bytes() + self.set_aside.bytes();
+        let added = self.waiting.add_within(&entries, max_bytes.saturating_sub(used));
+        if matches!(added, Ok(false)) {
+            self.is_full = used > 0;
+            return Ok(false);
+        }
+        // Also after an error, because the disk may have some of them.
+        self.next_id += entries.len() as u128;
+        added?;
+        if let Some(RequestProgress { digest, events }) = entries.last().and_then(|entry| entry.request) {
+            self.requests.insert(digest, events);
+        }
+        Ok(true)
+    }
+
+    /// Up to `limit` of the oldest waiting events. If these begin with damaged ones, it sets them aside, and returns none.
+    pub(super) fn oldest(&mut self, limit: usize) -> io::Result<Vec<Entry>> {
+        let entries = self.waiting.oldest(limit)?;
+        let damaged = entries.iter().take_while(|entry| entry.is_none()).count();
+        if damaged > 0 {
+            self.set_aside.add(&vec![SetAside::damaged(); damaged])?;
+            self.waiting.remove(damaged as u64)?;
+        }
+        Ok(entries.into_iter().map_while(|entry| entry).collect())
+    }
+
+    /// Removes the first events that [`Store::oldest`] has returned, because the region has them.
+    pub(super) fn confirm(&mut self, entries: &[Entry]) -> io::Result<()> {
+        self.is_full = false;
+        self.remove(entries)
+    }
+
+    /// Like [`Store::confirm`], for events that the region has refused.
+    pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
+        let refused = |entry: &Entry| SetAside { reason: reason.to_owned(), entry: Some(Entry { request: None, ..entry.clone() }) };
+        self.set_aside.add(&entries.iter().map(refused).collect::<Vec<_>>())?;
+        self.remove(entries)
+    }
+
+    fn remove(&mut self, entries: &[Entry]) -> io::Result<()> {
+        let all: Vec<RequestProgress> = entries.iter().filter_map(|entry| entry.request).collect();
+        let requests: Vec<_> = all.chunk_by(|one, next| one.digest == next.digest).filter_map(|parts| parts.last().copied()).collect();
+        match self.finished.add(&requests) {
+            // Only the removal frees the disk. The keys stay in memory.
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
+            added => added?,
+        }
+        if self.finished.count() > 2 * MAX_REQUESTS as u64 {
+            self.finished.verify()?;
+            self.finished.remove(MAX_REQUESTS as u64)?;
+        }
+        self.waiting.remove(entries.len() as u64)
+    }
+
+    /// Deletes the file with the last delivered events, unless others wait.
+    pub(super) fn erase_delivered(&mut self) -> io::Result<()> {
+        self.waiting.erase_if_empty()
+    }
+
+    /// The events that are set aside now, the oldest first.
+    pub(super) fn set_aside(&mut self) -> io::Result<impl Iterator<Item = io::Result<SetAside>> + use<>> {
+        self.set_aside.verify()?;
+        Ok(self.set_aside.items()?.map(|item| item.map(|item| item.unwrap_or_else(SetAside::damaged))))
+    }
+
+    /// Decides about each event that is set aside. Returns the number of those that do not stay.
+    pub(super) fn review(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
+        let mut items = self.set_aside()?.peekable();
+        let count = self.set_aside.count();
+        while items.peek().is_some() {
+            let mut staying = Vec::new();
+            let mut waiting = Vec::new();
+            let mut bytes = 0;
+            while let Some(item) = items.next_if(|_| bytes < STEP_BYTES).transpose()? {
+                bytes += EVENT_OVERHEAD + item.entry.as_ref().map_or(0, |entry| entry.event.body.len());
+                match decide(item) {
+                    Fate::Stays(item) => staying.push(item),
+                    Fate::Waits(entry) => waiting.push(entry),
+                    Fate::Dropped => self.is_full = false,
+                }
+            }
+            self.waiting.add(&waiting)?;
+            self.set_aside.add(&staying)?;
+        }
+        self.set_aside.remove(count)?;
+        self.set_aside.erase_if_empty()?;
+        Ok(count.saturating_sub(self.set_aside.count()))
+    }
+}

@@ -1,0 +1,72 @@
+//! The prefixes to which a host limits its copies.
+
+use std::fmt;
+use std::sync::Arc;
+
+use hivemind_client::later::PROTECTED;
+use hivemind_core::regions::{RegionQuery, Subject, SubjectFilter};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+/// The folders of keys that a host copies of each table. The default has none, and stands for all keys.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyPrefixes(Arc<[String]>);
+
+/// Why some texts are not valid [`CopyPrefixes`]. The caller is at fault.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum CopyPrefixesError {
+    /// This text is not the beginning of a key up to a slash.
+    #[error("{0:?} is not a folder of keys; write it with a final slash, and without spaces, wildcards or empty parts: \"settings/\"")]
+    NotAFolder(String),
+    /// The prefixes do not fit in one filter.
+    #[error("the prefixes are too long: together they may have 500 bytes, less 2 for each; move the keys to a common folder")]
+    TooLong,
+}
+
+impl CopyPrefixes {
+    /// Checks prefixes such as `settings/`.
+    ///
+    /// # Errors
+    /// [`CopyPrefixesError`].
+    pub fn new(prefixes: impl IntoIterator<Item = impl Into<String>>) -> Result<Self, CopyPrefixesError> {
+        let mut prefixes: Vec<String> = prefixes.into_iter().map(Into::into).collect();
+        if let Some(invalid) = prefixes.iter().find(|prefix| !prefix.ends_with('/') || Subject::key(&format!("{prefix}x")).is_err()) {
+            return Err(CopyPrefixesError::NotAFolder(invalid.clone()));
+        }
+        prefixes.sort();
+        prefixes.dedup();
+        let prefixes = CopyPrefixes(prefixes.into());
+        prefixes.filter().ok_or(CopyPrefixesError::TooLong)?;
+        Ok(prefixes)
+    }
+
+    pub(super) fn is_all(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Selects the keys of a copy, which always has the marks of protected paths. `None` if it would be too long.
+    pub(super) fn filter(&self) -> Option<SubjectFilter> {
+        if self.is_all() {
+            return Some(SubjectFilter::all());
+        }
+        SubjectFilter::new(&format!("{}> {}/>", self.0.join("> "), PROTECTED.trim_end_matches('/'))).ok()
+    }
+
+    /// Whether a copy has every key that the query can select.
+    pub(super) fn covers(&self, query: &RegionQuery) -> bool {
+        let is_inside = |text: &str| text.starts_with(PROTECTED) || self.0.iter().any(|prefix| text.starts_with(prefix));
+        match query {
+            _ if self.is_all() => true,
+            RegionQuery::Newest { prefix, .. } if is_inside(prefix) => true,
+            RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. } => filter.as_str().split(' ').all(is_inside),
+            _ => false,
+        }
+    }
+}
+
+impl fmt::Display for CopyPrefixes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.join(", "))
+    }
+}
