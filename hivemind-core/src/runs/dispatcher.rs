@@ -1,7 +1,8 @@
 //! On a voter: sends each open target its next step until the region has its result, and proposes the reports of the targets in batches.
 //!
 //! Nothing here is durable. Each voter computes the steps from its copy of the region, so any of them can fail at any time. The voters share the
-//! neighborhoods for the first attempt of a step, and the leader sends all further ones.
+//! neighborhoods for the first attempt of a step, and the leader sends all further ones. A host of a ship gets all its steps from
+//! its home voter.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use crate::message::{Message, RunsMessage};
 use crate::regions::{RUNS_STREAM, Run, RunCommand, RunTable};
 use crate::time::Time;
 use crate::timers::Timer;
+use crate::view::View;
 use crate::wire::access::Right;
 use crate::wire::codec;
 use crate::wire::region::RegionName;
@@ -30,6 +32,8 @@ use crate::wire::target_tree::TargetTree;
 
 /// A step is repeated after this time, and later after twice and four times as long. This also fetches results that were lost.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The same while a command runs on a ship, whose link may be metered. The host sends its result without a step.
+const RETRY_DELAY_ABOARD: Duration = Duration::from_secs(8);
 /// Up to this many steps for one neighborhood need no relay.
 const MAX_DIRECT: usize = 3;
 /// After this many attempts without an answer, the next target gets the offer too.
@@ -48,6 +52,8 @@ pub(crate) struct VoterView<'a> {
     /// The complete state.
     pub(crate) cluster_state: &'a ClusterState,
     pub(crate) unreachable: &'a OrdSet<NodeId>,
+    /// Has the home voters of ships.
+    pub(crate) node_view: &'a View,
     /// The leader of the region.
     pub(crate) leader: NodeId,
     /// `None` on a learner that waits for the state of the control plane.
@@ -79,7 +85,13 @@ impl VoterView<'_> {
     }
 
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {
-        self.is_running(node) && !self.unreachable.contains(&node)
+        let is_offline = self.cluster_state.is_aboard(node) && self.node_view.home_voter_of(node).is_none();
+        self.is_running(node) && !self.unreachable.contains(&node) && !is_offline
+    }
+
+    /// The voter that sends to a member, instead of the `usual` one. `None` for a ship without a link.
+    pub(super) fn sender_to(&self, node: NodeId, usual: NodeId) -> Option<NodeId> {
+        if self.cluster_state.is_aboard(node) { self.node_view.home_voter_of(node) } else { Some(usual) }
     }
 
     /// Whether the credential that sent a run may not do that any more.
@@ -254,7 +266,9 @@ impl Dispatcher {
                 }
                 if attempts.next <= now {
                     due.insert(node, DueStep { host, step, attempts: attempts.count });
-                    let delay = RETRY_DELAY * (1 << attempts.count.min(2)) + link.round_trip;
+                    let runs_aboard = *state == TargetState::Running && kills.is_none() && view.cluster_state.is_aboard(node);
+                    let first_delay = if runs_aboard { RETRY_DELAY_ABOARD } else { RETRY_DELAY };
+                    let delay = first_delay * (1 << attempts.count.min(2)) + link.round_trip;
                     attempts = Attempts { step, count: attempts.count + 1, sent_at: now, next: now + delay };
                 }
                 free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
@@ -302,7 +316,8 @@ impl Dispatcher {
         for (neighborhood, &first_sender) in view.cluster_state.neighborhoods().values().zip(voters.iter().cycle()) {
             let (mut steps, mut attempts) = (Vec::new(), 0);
             for (&target, due) in neighborhood.members.iter().filter_map(|member| due.get_key_value(member)) {
-                if own == if due.attempts == 0 { first_sender } else { view.leader } {
+                let usual = if due.attempts == 0 { first_sender } else { view.leader };
+                if view.sender_to(target, usual) == Some(own) {
                     let proof = tree.proof(due.host).unwrap_or_default();
                     let salt = ctx.rng.next() as u32;
                     let signature = ctx.keys.sign(&step_digest(id, signed, (target, due.step, &proof, salt)));

@@ -1,6 +1,7 @@
 //! Asks a voter about hosts and output, and answers such questions on a voter.
 //!
 //! Output passes through a voter, because only voters know the grants of all hosts and reach all of them. It is never stored there.
+//! For a target on a ship, that voter asks the home voter of the target.
 //!
 //! The asker does not know the link between the voter and the target, so it may give up too early. It then repeats the question under
 //! the same number. The target does not send that output again while it is on its way, and the late answer counts.
@@ -38,6 +39,8 @@ const SLOW_ROUND_TRIP: Duration = Duration::from_millis(250);
 const SLOW_CHUNK_BYTES: usize = 48 << 10;
 /// The number of sent chunks that a target remembers.
 const MAX_SENT_CHUNKS: usize = 64;
+/// The number of questions to home voters whose askers a voter remembers.
+const MAX_PASSED_ON: usize = 1_024;
 
 /// A voter wants output of this host for another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +54,14 @@ pub struct OutputRequest {
     pub(crate) number: u64,
 }
 
+/// A question for output that only another voter can bring to its target.
+pub(crate) struct Detour {
+    home_voter: NodeId,
+    asker: NodeId,
+    number: u64,
+    question: RunQuestion,
+}
+
 /// The questions of this node that have no answer yet, and its answers that may be on their way.
 #[derive(Debug, Default)]
 pub(crate) struct Questions {
@@ -58,6 +69,8 @@ pub(crate) struct Questions {
     pending: BTreeMap<u64, PendingQuestion>,
     /// By asker and number: the voter that a large chunk was sent to, and when.
     sent_chunks: BoundedMap<(NodeId, u64), (NodeId, Time), MAX_SENT_CHUNKS>,
+    /// By number: the askers of the questions that this voter has passed on to a home voter.
+    passed_on: BoundedMap<u64, NodeId, MAX_PASSED_ON>,
 }
 
 #[derive(Debug)]
@@ -96,6 +109,22 @@ impl Questions {
         let check_at = now + TIMEOUT;
         ctx.timers.set(check_at, Timer::RunQuestion { number });
         self.pending.insert(number, PendingQuestion { question, credential, voter, asked_at: now, requests: vec![request], check_at });
+    }
+
+    /// Asks the home voter of a target, with the same credential. This voter has checked the rights of the asker.
+    pub(crate) fn pass_on(&mut self, detour: Detour, credential: Option<PresentedSecret>, ctx: &mut Context<'_>) {
+        let Detour { home_voter, asker, number, question } = detour;
+        // The target knows the number, and must not draw the answer to itself.
+        if self.passed_on.get(&number).is_some_and(|known| *known != asker) {
+            return;
+        }
+        self.passed_on.insert(number, asker);
+        ctx.send(home_voter, Channel::Ordered, Message::Runs(RunsMessage::Question { number, question, credential }));
+    }
+
+    /// The member for which this voter has passed a question on.
+    pub(crate) fn first_asker(&self, number: u64) -> Option<NodeId> {
+        self.passed_on.get(&number).copied()
     }
 
     /// Removes a question that was answered. Returns the requests that wait for it.
@@ -142,13 +171,15 @@ pub(crate) fn send_response(to: NodeId, (asker, number): (NodeId, u64), mut resp
 }
 
 /// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the admitted hosts.
+/// The result is for [`Questions::pass_on`].
 pub(crate) fn answer_question(
     (asker, number): (NodeId, u64),
     question: RunQuestion,
     access: &Access<'_>,
     (view, enrolled): (VoterView<'_>, impl FnOnce() -> Vec<EnrolledKey>),
     ctx: &mut Context<'_>,
-) {
+) -> Option<Detour> {
+    let mut detour = None;
     // Output can contain secrets of the host, and by default all hosts may read all streams.
     let right = if matches!(question, RunQuestion::Output { .. }) { Right::Write } else { Right::Read };
     let is_reachable = |host: &NodeName| view.running_member(host).is_some_and(|node| view.is_reachable(node));
@@ -181,7 +212,16 @@ pub(crate) fn answer_question(
             }
             RunQuestion::Output { id, host, offset } => {
                 let run = view.runs.run(id).filter(|run| run.targets().contains_key(&host)).ok_or(QuestionError::NoSuchTarget)?;
-                let target = view.running_member(&host).ok_or(QuestionError::Absent(host))?;
+                let target = view.running_member(&host).ok_or_else(|| QuestionError::Absent(host.clone()))?;
+                let sender = view.sender_to(target, ctx.node).ok_or_else(|| QuestionError::Absent(host.clone()))?;
+                if sender != ctx.node {
+                    // Two voters that disagree about the home voter must not pass the question back and forth.
+                    if asker != ctx.node && view.cluster_state.is_voter(asker) {
+                        return Err(QuestionError::NoAnswer);
+                    }
+                    detour = Some(Detour { home_voter: sender, asker, number, question: RunQuestion::Output { id, host, offset } });
+                    return Ok(None);
+                }
                 let message = RunsMessage::ReadOutput { asker, number, nonce: run.summary().signed.request.nonce, offset };
                 ctx.send(target, Channel::Ordered, Message::Runs(message));
                 return Ok(None);
@@ -191,6 +231,7 @@ pub(crate) fn answer_question(
     if let Some(response) = answer().unwrap_or_else(|error| Some(RunResponse::Failed(error))) {
         send_response(asker, (asker, number), response, ctx);
     }
+    detour
 }
 
 /// All hosts that were admitted, running or not.

@@ -30,7 +30,8 @@ macro_rules! voter_view {
                 .as_ref()?
                 .state()
                 .map(|state| VacatedNames { names: &state.admission.ephemeral.vacated_names, index: state.cluster_state.position().index });
-            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), leader, vacated })
+            let node_view = $machine.views.current()?;
+            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), node_view, leader, vacated })
         })
     }};
 }
@@ -61,13 +62,17 @@ impl Machine {
         let state = self.event_log.as_ref().filter(|_| self.phase == Phase::Member).map(|log| log.cluster_state());
         let is_usable = |voter: &NodeId| *voter != own && state.is_some_and(|state| !state.restarting().contains_key(voter));
         let others: Vec<NodeId> = state.iter().flat_map(|state| state.voters()).filter(is_usable).collect();
-        match voter_view!(self).map(|_| own).or_else(|| self.rng.sample(&others, 1).pop()) {
+        let home_voter = self.views.current().and_then(|view| view.home_voter_of(own));
+        match voter_view!(self).map(|_| own).or(home_voter).or_else(|| self.rng.sample(&others, 1).pop()) {
             Some(voter) => self.runs.questions.ask(request, voter, question, credential, &mut context!(self)),
             None => self.effects.reply(request, Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer))),
         }
     }
 
     fn finish_question(&mut self, number: u64, response: RunResponse) {
+        if let Some(asker) = self.runs.questions.first_asker(number).filter(|asker| *asker != self.node()) {
+            return send_response(asker, (asker, number), response, &mut context!(self));
+        }
         for request in self.runs.questions.finish(number) {
             self.effects.reply(request, Reply::Runs(response.clone()));
         }
@@ -105,7 +110,10 @@ impl Machine {
                 rules.set_time(self.now.wall);
                 if let Some((view, access)) = voter_view!(self).zip(rules.access(from, credential.as_ref())) {
                     let enrolled = || self.control.iter().filter_map(|control| control.enrolled_keys()).flatten().collect();
-                    answer_question((from, number), question, &access, (view, enrolled), &mut context!(self));
+                    let detour = answer_question((from, number), question, &access, (view, enrolled), &mut context!(self));
+                    if let Some(detour) = detour {
+                        self.runs.questions.pass_on(detour, credential, &mut context!(self));
+                    }
                 }
             }
             RunsMessage::ReadOutput { asker, number, nonce, offset } if is_from_voter => {
