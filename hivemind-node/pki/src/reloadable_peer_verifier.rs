@@ -6,12 +6,13 @@ use hivemind_types::ids::PublicKey;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::pki_types::{CertificateDer, UnixTime};
 
-use super::{PeerVerifier, ServerCertificateCheck};
+use super::{PeerVerifier, ServerCertificateCheck, Validity};
 
 /// Verifies peers with the CAs that are trusted at the time of the handshake. Clones share the CAs.
 #[derive(Clone, Debug)]
 pub struct ReloadablePeerVerifier {
     current: Arc<RwLock<Arc<PeerVerifier>>>,
+    own_validity: Arc<RwLock<Option<Validity>>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -20,7 +21,7 @@ impl ReloadablePeerVerifier {
     /// a hivemind cluster.
     pub fn new(roots: &[CertificateDer<'static>], algorithms: WebPkiSupportedAlgorithms) -> Option<Self> {
         let current = Arc::new(RwLock::new(Arc::new(PeerVerifier::new(roots, algorithms)?)));
-        Some(ReloadablePeerVerifier { current, algorithms })
+        Some(ReloadablePeerVerifier { current, own_validity: Arc::default(), algorithms })
     }
 
     /// Replaces the trusted CA certificates and the recovery key for new connections. Returns `None` and changes nothing if the list is invalid,
@@ -29,6 +30,15 @@ impl ReloadablePeerVerifier {
         let next = Arc::new(PeerVerifier::new(roots, self.algorithms)?.with_recovery_key(recovery_key));
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = next;
         Some(())
+    }
+
+    /// Sets the period of this node's certificate, for [`Validity::time_for_peers`].
+    pub fn set_own_validity(&self, validity: Option<Validity>) {
+        *self.own_validity.write().unwrap_or_else(PoisonError::into_inner) = validity;
+    }
+
+    fn time_for_peers(&self, now: UnixTime) -> UnixTime {
+        self.own_validity.read().unwrap_or_else(PoisonError::into_inner).map_or(now, |own| own.time_for_peers(now))
     }
 
     fn now(&self) -> Arc<PeerVerifier> {
@@ -41,7 +51,7 @@ impl ReloadablePeerVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        self.now().check_client(certificate, intermediates, now)
+        self.now().check_client(certificate, intermediates, self.time_for_peers(now))
     }
 }
 
@@ -52,6 +62,6 @@ impl ServerCertificateCheck for ReloadablePeerVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        self.now().check_server(certificate, intermediates, now)
+        self.now().check_server(certificate, intermediates, self.time_for_peers(now))
     }
 }

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, SystemTime};
 
+use rustls::pki_types::UnixTime;
+
 /// Time from the issue of a certificate to its expiry: 24 hours. Nodes renew their certificates after half of it.
 pub const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
@@ -38,6 +40,14 @@ impl Validity {
     /// Returns when the certificate should be renewed: after half of its lifetime.
     pub fn renewal_time(&self) -> SystemTime {
         self.from + CLOCK_TOLERANCE + self.lifetime() / 2
+    }
+
+    /// The time at which the holder of this certificate checks those of its peers: `now`, but at most the end of the period.
+    ///
+    /// No voter has confirmed a later time. The clock may be wrong, or the peers may have been without a voter for just as long.
+    pub fn time_for_peers(&self, now: UnixTime) -> UnixTime {
+        let end = UnixTime::since_unix_epoch(self.until.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default());
+        if now.as_secs() < end.as_secs() { now } else { end }
     }
 
     /// Returns whether the renewal is overdue: less than a quarter of the lifetime is left.

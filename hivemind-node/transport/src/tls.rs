@@ -122,7 +122,9 @@ impl Current {
 
 impl CertificateResolver {
     fn new(identity: &NodeIdentity, peer_verifier: ReloadablePeerVerifier) -> Result<Self, IdentityError> {
-        Ok(CertificateResolver { own_key: identity.public(), peer_verifier, current: RwLock::new(Current::of(identity)?) })
+        let current = Current::of(identity)?;
+        peer_verifier.set_own_validity(current.validity);
+        Ok(CertificateResolver { own_key: identity.public(), peer_verifier, current: RwLock::new(current) })
     }
 
     pub(super) fn replace_identity(&self, identity: &NodeIdentity) -> Result<(), IdentityError> {
@@ -131,6 +133,7 @@ impl CertificateResolver {
         }
         let renewed = Current::of(identity)?;
         self.peer_verifier.set_roots(identity.roots(), identity.recovery_key()).ok_or(IdentityError::Ca)?;
+        self.peer_verifier.set_own_validity(renewed.validity);
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = renewed;
         Ok(())
     }

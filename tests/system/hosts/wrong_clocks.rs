@@ -13,6 +13,8 @@ use crate::cluster::{Cluster, VOTERS};
 const IN_1970: &str = "@1970-01-01 00:01:00";
 const MONTH_AHEAD: &str = "+31d";
 const MONTH_BEHIND: &str = "-31d";
+/// Beyond the grace period of all certificates.
+const YEAR_AHEAD: &str = "+400d";
 
 /// Restarts the daemon of a host with another clock.
 fn restart_with_clock(cluster: &mut Cluster, index: usize, clock: &'static str) {
@@ -50,6 +52,25 @@ fn wrong_clocks_cost_no_membership() {
     }
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before, "correcting the clocks costs no membership either");
+}
+
+#[test]
+fn a_clock_that_is_a_year_ahead_locks_out_neither_a_voter_nor_a_host() {
+    const WEEK_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+    let mut cluster = Cluster::new(VOTERS + 1, Family::V4);
+    let before = cluster.member_ids();
+    let first_expiry = wait_for_certificates(&cluster, 0);
+    for index in [0, VOTERS] {
+        let renewals = |host: &Host| host.log().matches("renewed the certificate").count();
+        let former = renewals(&cluster.hosts[index]);
+        restart_with_clock(&mut cluster, index, YEAR_AHEAD);
+        let host = &cluster.hosts[index];
+        until(|| host.log(), || (renewals(host) > former).then_some(()));
+        let status: Status = host.hivemind(&["status", "--json"]).json();
+        assert!(status.certificate.unwrap().expires_ms < first_expiry + WEEK_MS, "a voter with a correct clock has issued it");
+    }
+    cluster.wait_until_healthy();
+    assert_eq!(cluster.member_ids(), before);
 }
 
 /// Stops all daemons at once, and starts them at once with another clock.

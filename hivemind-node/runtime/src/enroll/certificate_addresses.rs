@@ -11,10 +11,10 @@ use rustls::pki_types::CertificateDer;
 ///
 /// A member chooses the addresses that it advertises. So it must not get a certificate for an address that another member uses.
 /// `current_certificate` is the member's verified certificate. The member keeps the addresses in it, even if another member
-/// advertises them later.
+/// advertises them later. The addresses on ships do not count, because they repeat from ship to ship.
 pub(super) fn certificate_addresses(view: &View, key: &PublicKey, current_certificate: Option<&CertificateDer<'_>>) -> Vec<IpAddr> {
-    let Some(member) = view.cluster_state.member_by_key(key) else { return Vec::new() };
-    let others = || view.cluster_state.members().values().filter(|other| other.node != member.node);
+    let Some(member) = view.cluster_state.member_by_key(key).filter(|member| !member.is_aboard()) else { return Vec::new() };
+    let others = || view.cluster_state.members().values().filter(|other| other.node != member.node && !other.is_aboard());
     let is_used_by_other = |ip: &IpAddr| others().any(|other| other.addresses.iter().any(|address| address.ip().to_canonical() == *ip));
     let is_in_current_certificate =
         |ip: &IpAddr| current_certificate.is_some_and(|current_certificate| is_valid_for_address(current_certificate, *ip));
@@ -23,7 +23,7 @@ pub(super) fn certificate_addresses(view: &View, key: &PublicKey, current_certif
 
 /// Returns the addresses that this node's certificate should contain, or `None` if it contains all of them already.
 pub(super) fn missing_addresses(view: &View, certificate: &CertificateDer<'_>) -> Option<Vec<IpAddr>> {
-    let own = view.cluster_state.member(view.node)?;
+    let own = view.cluster_state.member(view.node).filter(|own| !own.is_aboard())?;
     let addresses = certifiable_addresses(&own.addresses);
     addresses.iter().any(|ip| !is_valid_for_address(certificate, *ip)).then_some(addresses)
 }

@@ -48,11 +48,21 @@ const MIN_RENEWAL_INTERVAL: Duration = Duration::from_millis(500);
 /// ahead. And if the clock really is behind, others accept the certificates that it issues: expired ones are valid for twice as long.
 const MAX_CLOCK_CORRECTION: Duration = Duration::from_secs(CERTIFICATE_GRACE.as_secs() / 2);
 
+/// A node whose clock is this far beyond the end of its certificate still accepts peers whose certificates are two days older.
+const MAX_CLOCK_LEAD: Duration = CERTIFICATE_GRACE.saturating_sub(Duration::from_hours(48));
+
 /// Returns whether this machine's clock is far behind the issue of its own certificate, for example after a boot in 1970. Other machines
 /// would refuse certificates that are issued with such a clock.
 #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
 pub(super) fn is_clock_behind(validity: Option<Validity>) -> bool {
     validity.is_some_and(|validity| is_far_behind(validity, SystemTime::now()))
+}
+
+/// Returns whether this machine's clock is far beyond its own certificate. If that clock is wrong, a certificate with its date would make
+/// this node refuse all peers.
+#[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
+pub(super) fn is_clock_ahead(validity: Option<Validity>) -> bool {
+    validity.is_some_and(|validity| SystemTime::now() > validity.until + MAX_CLOCK_LEAD)
 }
 
 fn is_far_behind(validity: Validity, wall: SystemTime) -> bool {
@@ -174,6 +184,8 @@ impl CertificateRenewal {
         let (mut requested_addresses, mut address_retries) = (Vec::new(), 0);
         let mut known_cas = (TrustedCas::default(), None);
         let mut reports = self.handle.reports();
+        // Whether the last attempt has failed on a ship without a link. The link may return for less than the delay of a retry.
+        let mut awaits_link = false;
         let mut missed_rotation = MissedRotationDetector::default();
         loop {
             tokio::select! {
@@ -200,6 +212,10 @@ impl CertificateRenewal {
             }
             let refused = self.transport.stats().refused.get(&ConnectionRefusal::OtherCa).copied().unwrap_or_default();
             let missed_rotation = missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
+            if awaits_link && self.has_quorum() {
+                awaits_link = false;
+                schedule.due_at = Instant::now();
+            }
             if !schedule.is_due(Instant::now(), SystemTime::now()) && !missed_rotation {
                 continue;
             }
@@ -212,11 +228,13 @@ impl CertificateRenewal {
                 // The voter does not issue with the new CA yet.
                 Ok(()) if self.is_superseded() => schedule.failed(Instant::now()),
                 Ok(()) => {
+                    awaits_link = false;
                     self.handle.set_problem(ProblemKind::Certificate, None);
                     schedule.renewed(self.identity.validity(), Instant::now(), SystemTime::now());
                 }
                 Err(error) => {
                     tracing::warn!(node = %self.name, "cannot renew the certificate: {error}");
+                    awaits_link = !self.has_quorum() && self.handle.view().is_some_and(|view| view.cluster_state.is_aboard(view.node));
                     if self.identity.validity().is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now())) {
                         self.handle
                             .set_problem(ProblemKind::Certificate, Some(format!("cannot renew the certificate of this host: {error}")));
@@ -300,33 +318,49 @@ impl CertificateRenewal {
     }
 
     /// Renews the certificate. With `from_other_voter`, does not use this node's own CA key, because the peers do not trust that CA. If the
-    /// clock is behind, asks another voter too.
+    /// clock may be wrong, asks another voter too.
     async fn renew(&mut self, from_other_voter: bool) -> Result<(), EnrollError> {
         let is_trusted = |ca: &Arc<_>| !from_other_voter && self.identity.roots().contains(CertificateAuthority::certificate(ca));
         let own_ca = self.ca_keys.current().filter(is_trusted);
-        let is_clock_behind = own_ca.is_some() && is_clock_behind(self.identity.validity());
-        let renewed = match own_ca.filter(|_| !is_clock_behind) {
-            Some(ca) => {
-                let certificate = self.identity.chain().first();
-                let addresses =
-                    self.handle.view().map(|view| certificate_addresses(&view, &self.identity.public(), certificate)).unwrap_or_default();
-                let issued = ca.issue_for_addresses(self.identity.keys().clone(), &self.name, &addresses)?;
-                NodeIdentity::from_parts(issued.keys().clone(), issued.chain().to_vec(), self.identity.roots().to_vec())
-            }
-            None => {
-                let mut addresses = self.handle.view().map(|view| voter_addresses(&view)).unwrap_or_default();
-                if self.handle.status().machine.phase == Phase::Resyncing {
-                    let recovered = self.handle.query(|machine| machine.queries().recovered_voter()).await.ok().flatten();
-                    addresses.splice(..0, recovered);
+        let validity = self.identity.validity();
+        let renewed = match own_ca {
+            None => self.ask_voters().await?,
+            Some(_) if is_clock_behind(validity) => self.ask_voters().await.map_err(|_| EnrollError::ClockBehind)?,
+            Some(ca) if is_clock_ahead(validity) => {
+                let had_quorum = self.has_quorum();
+                match self.ask_voters().await {
+                    // A majority runs, and has the same doubt. So the cluster really was off for that long.
+                    Err(EnrollError::NoDecision(_)) if had_quorum && self.has_quorum() => self.issue(&ca)?,
+                    renewed => renewed?,
                 }
-                addresses.extend(resolve_all(&self.seeds).await.into_iter().filter(|seed| !addresses.contains(seed)).collect::<Vec<_>>());
-                let renewed = renew_certificate(&self.identity, &self.name, &addresses).await;
-                renewed.map_err(|error| if is_clock_behind { EnrollError::ClockBehind } else { error })?
             }
+            Some(ca) => self.issue(&ca)?,
         };
         self.apply_identity(renewed)?;
         tracing::info!(node = %self.name, "renewed the certificate");
         Ok(())
+    }
+
+    fn has_quorum(&self) -> bool {
+        self.handle.view().is_some_and(|view| !view.condition.degraded && !view.condition.stale)
+    }
+
+    fn issue(&self, ca: &CertificateAuthority) -> Result<NodeIdentity, EnrollError> {
+        let certificate = self.identity.chain().first();
+        let addresses =
+            self.handle.view().map(|view| certificate_addresses(&view, &self.identity.public(), certificate)).unwrap_or_default();
+        let issued = ca.issue_for_addresses(self.identity.keys().clone(), &self.name, &addresses)?;
+        Ok(NodeIdentity::from_parts(issued.keys().clone(), issued.chain().to_vec(), self.identity.roots().to_vec()))
+    }
+
+    async fn ask_voters(&self) -> Result<NodeIdentity, EnrollError> {
+        let mut addresses = self.handle.view().map(|view| voter_addresses(&view)).unwrap_or_default();
+        if self.handle.status().machine.phase == Phase::Resyncing {
+            let recovered = self.handle.query(|machine| machine.queries().recovered_voter()).await.ok().flatten();
+            addresses.splice(..0, recovered);
+        }
+        addresses.extend(resolve_all(&self.seeds).await.into_iter().filter(|seed| !addresses.contains(seed)).collect::<Vec<_>>());
+        renew_certificate(&self.identity, &self.name, &addresses).await
     }
 
     /// Uses a new identity for new connections, and saves its certificates.

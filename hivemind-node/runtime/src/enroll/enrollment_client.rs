@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, Digest256, PublicKey};
 use hivemind_core::view::View;
-use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, ca_cluster};
+use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, Validity, ca_cluster};
 use hivemind_transport::{ENROLL_ALPN, IdentityError, extended_timeout, has_small_mtu, is_other_ca_error, peer_public_key, round_trip};
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, TransportConfig, VarInt};
@@ -94,7 +94,7 @@ impl EnrollmentClient {
         if identity.validity().is_none() {
             return EnrollmentClient::anonymous(expected_ca);
         }
-        let anonymous_config = Some(client_config(&expected_ca, None)?);
+        let anonymous_config = Some(client_config(&expected_ca, None, identity.validity())?);
         Ok(EnrollmentClient { anonymous_config, ..EnrollmentClient::member(identity)? })
     }
 
@@ -123,7 +123,7 @@ impl EnrollmentClient {
     }
 
     fn new(expected_ca: ExpectedCa, identity: Option<&NodeIdentity>) -> Result<Self, EnrollError> {
-        let config = client_config(&expected_ca, identity)?;
+        let config = client_config(&expected_ca, identity, identity.and_then(NodeIdentity::validity))?;
         let dual = Endpoint::client((Ipv6Addr::UNSPECIFIED, 0).into());
         let endpoint = dual.or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into())).map_err(EnrollError::Socket)?;
         Ok(EnrollmentClient { expected_ca, config, anonymous_config: None, endpoint, round_trip: Duration::ZERO })
@@ -318,10 +318,14 @@ impl EnrollmentClient {
     }
 }
 
-fn client_config(expected_ca: &ExpectedCa, identity: Option<&NodeIdentity>) -> Result<ClientConfig, EnrollError> {
+fn client_config(
+    expected_ca: &ExpectedCa,
+    identity: Option<&NodeIdentity>,
+    own_validity: Option<Validity>,
+) -> Result<ClientConfig, EnrollError> {
     let provider = Arc::new(default_provider());
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = TlsVerifier::new(ClusterVerifier { expected_ca: expected_ca.clone(), algorithms }, algorithms);
+    let verifier = TlsVerifier::new(ClusterVerifier { expected_ca: expected_ca.clone(), own_validity, algorithms }, algorithms);
     let builder = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(IdentityError::from)?
@@ -359,6 +363,8 @@ enum ExchangeError {
 #[derive(Debug)]
 struct ClusterVerifier {
     expected_ca: ExpectedCa,
+    /// `None` if this node has no certificate yet.
+    own_validity: Option<Validity>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -371,12 +377,14 @@ impl ServerCertificateCheck for ClusterVerifier {
     ) -> Result<(), rustls::Error> {
         let unknown = || rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
         let roots = self.expected_ca.roots(intermediates).ok_or_else(unknown)?;
+        let now = self.own_validity.map_or(now, |own| own.time_for_peers(now));
         PeerVerifier::new(&roots, self.algorithms).ok_or_else(unknown)?.check_server(certificate, intermediates, now)
     }
 }
 
-/// One address of each other voter.
+/// One address of each other voter. On a ship, the home voter comes first.
 pub(crate) fn voter_addresses(view: &View) -> Vec<SocketAddr> {
-    let others = view.cluster_state.raft_members().keys().filter(|&&node| node != view.node && view.cluster_state.is_voter(node));
-    others.filter_map(|node| view.cluster_state.member(*node)?.addresses.first().copied()).collect()
+    let mut others: Vec<_> = view.cluster_state.voters().filter(|node| *node != view.node).collect();
+    others.sort_by_key(|node| Some(*node) != view.home_voter_of(view.node));
+    others.into_iter().filter_map(|node| view.member(node)?.addresses.first().copied()).collect()
 }

@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 use super::certificate_addresses::certificate_addresses;
-use super::certificate_renewal::is_clock_behind;
+use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::protocol::{
@@ -161,12 +161,13 @@ impl EnrollmentServer {
     }
 
     /// Returns the CA that this voter issues certificates with. Returns `None` if this node is not a voter, does not have the key of the
-    /// current CA, or has a clock that is behind.
+    /// current CA, or has a clock that is far from the dates of its own certificate.
     fn issuing_ca(&self, view: &View) -> Option<Arc<CertificateAuthority>> {
         let ca = self.ca_keys.current().filter(|_| view.cluster_state.is_voter(view.node))?;
         let is_current = view.cluster_state.trusted_cas().current().is_none_or(|current| current.digest() == ca.digest());
         let is_trusted = self.handle.identity().roots().contains(ca.certificate());
-        (is_current && is_trusted && !is_clock_behind(self.handle.certificate())).then_some(ca)
+        let validity = self.handle.certificate();
+        (is_current && is_trusted && !is_clock_behind(validity) && !is_clock_ahead(validity)).then_some(ca)
     }
 
     async fn enroll(&self, ca: &CertificateAuthority, signed: Box<SignedEnrollment>, request: &[u8]) -> EnrollmentResponse {

@@ -90,7 +90,7 @@ fn check_validity_at(validity: Validity, now: SystemTime) -> [CheckResult; 2] {
         Err(_) => {
             let expired_for = now.duration_since(validity.until).unwrap_or_default();
             let message = format!(
-                "expired {} ago, or the clock is ahead: start the daemon, which can renew it for 90 days; after that, join with a new token",
+                "expired {} ago, or the clock is ahead: the daemon renews it as soon as it reaches a voter",
                 format_rough(expired_for)
             );
             [
