@@ -21,7 +21,7 @@ use hivemind_types::wire::feature::{FeatureName, SITES};
 use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -217,6 +217,13 @@ impl<'a> Access<'a> {
             .is_none_or(|(rules, node)| rules.has_feature(SITES) && rules.members.get(&node).is_some_and(|member| member.name == *host))
     }
 
+    /// Whether the node of a tied host has sent the request to a region of its site, and not for one of its clients.
+    pub(crate) fn is_local_node_of(&self, tie: MemberTie, author: &str) -> bool {
+        let cluster_state = self.origin.and_then(|(rules, _)| rules.cluster_state.as_deref());
+        let Some(host) = cluster_state.and_then(|state| tie.local_host(self.region, state)) else { return false };
+        self.host() == Some(&host.name) && author == host.name.as_str()
+    }
+
     /// Whether the request has this credential. `None`: whether it has none.
     pub(crate) fn has_credential(&self, credential: Option<CredentialId>) -> bool {
         match self.holder {
@@ -238,6 +245,11 @@ impl MemberTie {
     /// A tie to a member of this state.
     pub fn new(member: NodeId, cluster_state: &ClusterState) -> Self {
         MemberTie { member, since: position_of(cluster_state) }
+    }
+
+    /// Its host, if all voters of the region are in the site of that host.
+    fn local_host<'a>(self, region: &str, cluster_state: &'a ClusterState) -> Option<&'a MemberInfo> {
+        cluster_state.tied_host(self.member).filter(|host| cluster_state.local_region(region, host.node).is_some())
     }
 }
 
@@ -275,6 +287,8 @@ pub struct AccessRules {
     cluster_state: Option<Arc<ClusterState>>,
     /// The generation and the index of the last event.
     position: (u64, u64),
+    /// The hosts that the leader of the region has missed for too long, by their last ids.
+    silent_hosts: OrdSet<NodeId>,
 }
 
 impl AccessRules {
@@ -290,12 +304,18 @@ impl AccessRules {
             features,
             cluster_state: Some(Arc::new(cluster_state.clone())),
             position: position_of(cluster_state),
+            silent_hosts: OrdSet::new(),
         }
     }
 
     /// Sets the time of the next requests. Without it, a secret works until the log has its end.
     pub fn set_time(&mut self, now: Timestamp) {
         self.now = now;
+    }
+
+    /// Sets the hosts that have been silent for too long. Their sessions end if all voters of the region are in their site.
+    pub fn set_silent_hosts(&mut self, hosts: OrdSet<NodeId>) {
+        self.silent_hosts = hosts;
     }
 
     /// Whether the cluster has enabled a feature.
@@ -305,8 +325,13 @@ impl AccessRules {
 
     /// Whether a tie is known to have ended. Rules that are older than the tie do not know its member yet.
     pub(crate) fn has_ended(&self, tie: MemberTie) -> bool {
-        self.position >= tie.since
-            && self.cluster_state.as_ref().is_some_and(|state| state.is_full() && !state.holds_tie(tie.member, Index(tie.since.1)))
+        let Some(state) = self.cluster_state.as_ref().filter(|state| state.is_full()) else { return false };
+        let is_known = self.position >= tie.since;
+        match tie.local_host(&self.region, state) {
+            // The cluster cannot tell a cut link from a failure, and may hear of a reboot weeks later. So the site decides about both.
+            Some(host) => self.silent_hosts.contains(&host.node) || (is_known && !state.holds_local_ties_of(&host.name)),
+            None => is_known && !state.holds_tie(tie.member, Index(tie.since.1)),
+        }
     }
 
     /// Like [`AccessRules::has_ended`], for a credential.

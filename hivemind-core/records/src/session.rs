@@ -88,6 +88,13 @@ impl RegionState {
 
     /// Renewing or ending a session needs the right to write all keys that it holds. Without keys, its owner decides about its end.
     pub(crate) fn check_session_access(&self, command: &SessionCommand, author: &str, access: &Access<'_>) -> Result<(), RegionError> {
+        // After a reboot, a node ends the sessions of its host one by one. In other regions, its report to the cluster has that effect.
+        if let SessionCommand::End(ids) = command
+            && let [id] = ids[..]
+            && self.terms(id).and_then(|terms| terms.tie).is_some_and(|tie| access.is_local_node_of(tie, author))
+        {
+            return Ok(());
+        }
         access.check(Right::Write, SESSIONS_TABLE)?;
         let ids = match command {
             SessionCommand::Create(..) => &[],

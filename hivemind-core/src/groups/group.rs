@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 
 use super::channel::Incoming;
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
 use super::requests::{Place, Requests};
+use super::silent_hosts::SilentHosts;
 use super::worker::LentReplica;
 use super::{AccessRules, GroupsOutput, InstalledGroup};
 use crate::context::Context;
@@ -17,7 +18,8 @@ use crate::raft::PeerMessage;
 use crate::raft::message_validation::is_from_leader;
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
-use crate::time::Time;
+use crate::time::{Now, Time};
+use crate::view::View;
 use crate::wire::event::VotingStatus;
 
 /// The maximum number of current and former voters to remember.
@@ -42,6 +44,8 @@ pub(super) struct Group {
     pub(super) awaits_log: bool,
     /// When a leader last sent a message to the lost copy.
     pub(super) leader_heard_at: Option<Time>,
+    /// Only while this node leads.
+    silent_hosts: Option<SilentHosts>,
     outputs: VecDeque<GroupsOutput>,
 }
 
@@ -59,6 +63,7 @@ impl Group {
             is_lost: false,
             awaits_log: false,
             leader_heard_at: None,
+            silent_hosts: None,
             outputs: VecDeque::new(),
         }
     }
@@ -80,6 +85,16 @@ impl Group {
 
     pub(super) fn set_access_rules(&mut self, rules: &AccessRules) {
         self.replica.access_rules = rules.for_region(&self.name);
+    }
+
+    pub(super) fn watch_site(&mut self, view: &View, settings: &Settings, now: Now) {
+        if self.is_leader() {
+            let silent_hosts = self.silent_hosts.get_or_insert_default();
+            silent_hosts.update(view, settings, now);
+            self.replica.access_rules.set_silent_hosts(silent_hosts.overdue());
+        } else if self.silent_hosts.take().is_some() {
+            self.replica.access_rules.set_silent_hosts(OrdSet::new());
+        }
     }
 
     /// Whether a node should have been a voter or learner of the group at any time since this node started.

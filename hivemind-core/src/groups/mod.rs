@@ -32,6 +32,7 @@ mod replica;
 mod replica_slot;
 mod replicated_state;
 mod requests;
+mod silent_hosts;
 mod voter_changes;
 mod worker;
 
@@ -73,7 +74,8 @@ pub use crate::raft::{LogEnd, SnapshotError};
 use crate::raft::{PeerMessage, SnapshotEncoder};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
-use crate::time::{Time, Timestamp};
+use crate::time::{Now, Time, Timestamp};
+use crate::view::View;
 use crate::wire::event::VotingStatus;
 use crate::wire::feature;
 
@@ -419,6 +421,13 @@ impl Groups {
             group.set_access_rules(&self.access_rules);
         }
         self.installed().for_each(|(_, group)| group.set_members(cluster_state.raft_members()));
+    }
+
+    /// Lets the regions that this node leads notice the failed hosts of its site.
+    pub(crate) fn watch_site(&mut self, view: &View, settings: &Settings, now: Now) {
+        for (_, group) in self.groups.iter_mut().filter(|(id, _)| id.is_created_region()) {
+            group.watch_site(view, settings, now);
+        }
     }
 
     /// This node is a voter or learner of the control plane. Starts a learner of each installed group that does not run yet.

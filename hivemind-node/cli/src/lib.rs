@@ -108,7 +108,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Runs(args) => runs::runs(client()?, args, printer).await,
         CliSubcommand::SigningKey(args) => signing_key::show(args, printer),
         CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
-        CliSubcommand::Lock(args) => lock::lock(&client()?, args, printer).await,
+        CliSubcommand::Lock(args) => lock::lock(client()?, args, printer).await,
         CliSubcommand::RunLocked { deadlines: None, parent, command } => lock::become_command(*parent, command),
         CliSubcommand::RunLocked { deadlines: Some(pipe), parent, command } => lock::supervise(*parent, *pipe, command).await,
         CliSubcommand::Service { subcommand } => own_services::run(&client()?, subcommand, printer).await,

@@ -128,12 +128,16 @@ impl KeyClient<'_> {
     /// Creates a session, which belongs to the credential of this client. `None` if this node knows no running member with the name [`Session::host`].
     pub async fn create_session(&self, session: Session) -> Result<Option<SessionId>, ClientError> {
         // The report of a reboot ends all earlier sessions of this host.
-        if session.host.is_some() && !self.node.until_boot_reported().await {
+        if session.host.is_some() && !self.node.until_boot_reported(self.region.region()).await {
             return Err(ClientError::Unavailable);
         }
         let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
         let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
-        let tie = member.filter(|member| !view.has_failed(member.node)).map(|member| MemberTie::new(member.node, &view.cluster_state));
+        let state = &view.cluster_state;
+        let is_only_cut_off = |node| state.is_cut_off(node) && state.local_region(self.region.region(), node).is_some();
+        let tie = member
+            .filter(|member| !state.has_failed(member.node) || is_only_cut_off(member.node))
+            .map(|member| MemberTie::new(member.node, &view.cluster_state));
         if session.host.is_some() && tie.is_none() {
             return Ok(None);
         }

@@ -159,6 +159,14 @@ pub enum ClientError {
         /// The prefixes of the copy, with commas between them.
         prefixes: String,
     },
+    /// The voters of the region are on a ship, and this node is not. Nothing was changed.
+    #[error("the region {region} is in the site {site}, which is behind NAT; send the request to a host of that site")]
+    OnOtherShip {
+        /// The name of the region.
+        region: Arc<str>,
+        /// The name of the ship.
+        site: Arc<str>,
+    },
 }
 
 impl ClientError {

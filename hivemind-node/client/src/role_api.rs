@@ -69,8 +69,8 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     /// Waits until the view has all committed events. False without a quorum.
     fn read_with_quorum(&self) -> BoxFuture<'_, bool>;
 
-    /// Waits until the cluster knows of the last reboot of its machine. False if that takes too long.
-    fn until_boot_reported(&self) -> BoxFuture<'_, bool> {
+    /// Waits until a region knows of the last reboot of its machine. False if that takes too long.
+    fn until_boot_reported<'a>(&'a self, _region: &'a str) -> BoxFuture<'a, bool> {
         Box::pin(async { true })
     }
 

@@ -33,7 +33,11 @@ impl ApiNode for NodeHandle {
         Box::pin(async { self.read().await.is_ok() })
     }
 
-    fn until_boot_reported(&self) -> BoxFuture<'_, bool> {
+    fn until_boot_reported<'a>(&'a self, region: &'a str) -> BoxFuture<'a, bool> {
+        if self.view().is_some_and(|view| view.cluster_state.local_region(region, view.node).is_some()) {
+            let mut regions = self.regions_knowing_boot.subscribe();
+            return Box::pin(async move { timeout(BOOT_REPORT_TIMEOUT, regions.wait_for(|names| names.contains(region))).await.is_ok() });
+        }
         let mut reported = self.is_boot_reported.subscribe();
         Box::pin(async move { timeout(BOOT_REPORT_TIMEOUT, reported.wait_for(|is_reported| *is_reported)).await.is_ok() })
     }

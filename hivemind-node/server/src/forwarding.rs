@@ -180,20 +180,27 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
 /// The members that can answer. Those that seem to run come first, and among them those of the own site, and then the home voter.
 /// The others have another order on each host, which spreads the load.
 pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
-    let has_observer = view.members().any(is_observer);
+    let state = &view.cluster_state;
+    let site = view.site();
+    let home_voter = view.home_voter_of(view.node);
+    let is_aboard = state.is_aboard(view.node);
+    let is_offline = is_aboard && home_voter.is_none() && view.condition.degraded;
+    let is_near = |member: &MemberInfo| site.is_some() && member.site() == site;
+    let in_reach = || view.members().filter(|member| is_near(member) || !(is_offline || member.is_aboard()));
+    let has_observer = in_reach().any(is_observer);
     let is_expert = |member: &&MemberInfo| match expert {
         Expert::KeepsJournal if has_observer => is_observer(member),
-        Expert::Voter | Expert::KnowsMembers | Expert::KeepsJournal => view.cluster_state.is_voter(member.node),
+        // A ship notices a failed link only after half a minute.
+        Expert::KnowsMembers if (is_aboard || view.condition.degraded) && is_near(member) && member.needs_all_members() => true,
+        Expert::Voter | Expert::KnowsMembers | Expert::KeepsJournal => state.is_voter(member.node),
         Expert::KnowsConfigs => member.is_subscriber(),
     };
-    let mut members: Vec<&MemberInfo> = view.members().filter(is_expert).collect();
-    members.retain(|member| !member.is_aboard() || member.site() == view.site());
+    let mut members: Vec<&MemberInfo> = in_reach().filter(is_expert).collect();
     members.sort_by_cached_key(|member| {
         let mut hasher = DefaultHasher::new();
         (view.node, member.node).hash(&mut hasher);
-        let is_away =
-            !view.is_reachable(member.node) || view.has_failed(member.node) || view.cluster_state.restarting_until(member.node).is_some();
-        (is_away, member.site() != view.site(), view.home_voter_of(view.node) != Some(member.node), hasher.finish())
+        let is_down = !view.is_reachable(member.node) || view.has_failed(member.node) || state.restarting_until(member.node).is_some();
+        (is_down, member.site() != site, Some(member.node) != home_voter, hasher.finish())
     });
     members
 }

@@ -25,6 +25,8 @@ pub(super) const PATH: &str = "/members/credential-uses";
 const TICK: Duration = Duration::from_secs(2);
 /// The time between two reports of later uses.
 const INTERVAL: Duration = Duration::from_mins(1);
+/// The same on a ship. Each report needs a handshake, and the link may be metered.
+const INTERVAL_ABOARD: Duration = Duration::from_hours(1);
 /// A host pauses this long for each member. So the voters get about five reports per second in a cluster of any size.
 const PAUSE_PER_MEMBER: Duration = Duration::from_millis(200);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,6 +54,7 @@ pub(super) async fn run(app: &AppState) {
         let pause = if is_voter { Duration::ZERO } else { pause_of_hosts(&view) };
         let pause = match news {
             News::None => continue,
+            News::LaterUse if state.is_aboard(view.node) => pause.max(INTERVAL_ABOARD),
             News::LaterUse => pause.max(INTERVAL),
             News::FirstUse => pause,
         };

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use hivemind_client::RoleApi;
 use hivemind_types::role::{Apply, InstalledRole, Role as _, RoleDescriptor, RoleHandle, RoleSettings, Setting, SettingError};
+use hivemind_types::wire::region::RegionName;
 use tokio::sync::watch;
 
 use crate::api::Api;
@@ -28,22 +29,24 @@ fn settings() -> Vec<Setting> {
             "Addresses of the API. Beyond loopback it has HTTPS, unless http.plaintext has the same IP address.",
         ),
         Setting::new("datacenter", DEFAULT_DATACENTER, "The name under which tools know this cluster."),
+        Setting::new("region", RegionName::GLOBAL, "The region that has the keys, sessions and locks of this API."),
     ]
 }
 
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let listen = settings.get("listen", |value| value.addresses(DEFAULT_PORT))?;
-    Ok(install(listen, settings.get("datacenter", |value| value.text("\"dc1\""))?))
+    let region = settings.get("region", |value| RegionName::new(value.text("\"global\"")?).map_err(|error| error.to_string()))?;
+    Ok(install(listen, settings.get("datacenter", |value| value.text("\"dc1\""))?, region.as_str()))
 }
 
 /// The role at one address.
 pub fn role_at(listen: SocketAddr) -> InstalledRole {
-    install(vec![listen], DEFAULT_DATACENTER)
+    install(vec![listen], DEFAULT_DATACENTER, RegionName::GLOBAL)
 }
 
-fn install(listen: Vec<SocketAddr>, datacenter: &str) -> InstalledRole {
+fn install(listen: Vec<SocketAddr>, datacenter: &str, region: &str) -> InstalledRole {
     let directory = watch::Sender::default();
-    let api: Box<dyn RoleApi> = Box::new(Api::new(listen, datacenter, directory.subscribe()));
+    let api: Box<dyn RoleApi> = Box::new(Api::new(listen, datacenter, region, directory.subscribe()));
     (ConsulApi, DirectoryFeed { directory, api: Arc::new(api) }).into()
 }
 

@@ -17,6 +17,7 @@ mod embedded_node;
 mod http_listeners;
 mod leases;
 mod linearizability;
+mod local_regions;
 mod log_failures;
 mod lost_write_check;
 mod monitoring;

@@ -259,7 +259,7 @@ impl SurveyView<'_> {
         }
     }
 
-    /// All groups with their voters, as this node knows them now. The region of a ship can only be asked aboard.
+    /// All groups with their voters, as this node knows them now. The regions on other ships cannot be asked.
     fn groups_without_answers(&self, own: NodeId) -> BTreeMap<GroupId, GroupHealth> {
         let Some(state) = self.state else { return BTreeMap::new() };
         let control = self.control.filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
@@ -267,12 +267,7 @@ impl SurveyView<'_> {
         if self.groups.statuses().any(|status| status.group == GLOBAL) {
             groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.configuration(GLOBAL)));
         }
-        for (&group, region) in state.regions() {
-            let out_of_reach =
-                region.voters.iter().filter(|voter| state.is_aboard(**voter) && state.site_of(**voter) != state.site_of(own));
-            if out_of_reach.count() * 2 > region.voters.len() {
-                continue;
-            }
+        for (&group, region) in state.regions().iter().filter(|(_, region)| state.reaches_region(own, region)) {
             let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);
             groups.insert(group, GroupHealth { leaving: region.leaving.clone(), is_settled: region.is_settled(), ..health });
         }

@@ -62,6 +62,10 @@ impl HostTies {
     fn release(&mut self, member: &MemberInfo, index: Index) {
         let host = self.entry(member);
         host.released = index;
+        // The regions of its site keep its sessions, which may have a former id.
+        if member.site().is_some() {
+            return;
+        }
         for id in std::mem::take(&mut host.former_ids) {
             self.names.remove(&id);
         }
@@ -106,6 +110,16 @@ impl ClusterState {
     pub fn holds_tie(&self, node: NodeId, since: Index) -> bool {
         let name = self.member(node).map(|member| &member.name).or_else(|| self.ties.names.get(&node));
         name.is_some_and(|name| self.holds_ties_of(name) && self.ties.hosts.get(name).is_none_or(|host| host.released <= since))
+    }
+
+    /// The host of a tie to a member, under its last id. Only for a complete state.
+    pub fn tied_host(&self, node: NodeId) -> Option<&MemberInfo> {
+        self.member(node).or_else(|| self.host_by_name(self.ties.names.get(&node)?)).map(|host| &**host)
+    }
+
+    /// Like [`ClusterState::holds_ties_of`], for what the site of the host uses. That lasts for as long as the host is only cut off.
+    pub fn holds_local_ties_of(&self, name: &NodeName) -> bool {
+        self.holds_ties_of(name) || self.member_by_name(name).is_some_and(|member| self.is_cut_off(member.node))
     }
 
     /// Whether a host runs, or has not been down for long. Only for a complete state.

@@ -17,6 +17,7 @@ mod host_ties;
 #[cfg(feature = "injected-bugs")]
 mod injected_bug;
 mod local_knowledge;
+mod local_regions;
 mod node_id_set;
 mod region_sites;
 mod sites;

@@ -14,6 +14,7 @@ use hivemind_client::{ApiRequest, duration_parameter};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::regions::{HeldLease, Revision};
 use hivemind_core::time::Time;
+use hivemind_core::wire::region::RegionName;
 use hivemind_process::process_tree;
 use http::{Method, header};
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal, setsid};
@@ -52,6 +53,9 @@ pub struct LockArgs {
     /// Name of the lock. The holder leads the service with this name
     #[arg(value_parser = EntryName::new)]
     pub name: EntryName,
+    /// Region that has the lock. The same name in another region is another lock. Default: global
+    #[arg(long, value_name = "NAME", value_parser = RegionName::new)]
+    pub region: Option<RegionName>,
     /// If this machine fails, another one gets the lock after this time
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
     pub ttl: Duration,
@@ -73,16 +77,18 @@ fn now() -> Time {
 }
 
 /// Runs the command. Its exit status becomes the one of `hivemind`.
-pub(crate) async fn lock(client: &ApiClient, args: &LockArgs, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) -> Result<(), CliError> {
     let deadline = args.wait.map(|wait| now() + wait);
     // Without --wait, the commands of a timer would pile up while the daemon is off.
     if let Some(wait) = args.wait.filter(|wait| !wait.is_zero()) {
-        let _ = timeout(wait, wait_for_node(client, printer)).await;
+        let _ = timeout(wait, wait_for_node(&client, printer)).await;
     }
     let holder = match &args.holder {
         Some(holder) => holder.to_string(),
         None => client.get::<Status>("/api/v1/status").await?.name,
     };
+    // Older nodes refuse the parameter.
+    let client = &client.with_region(args.region.as_ref().filter(|region| !region.is_global()));
     let lock = Lock { client, args, path: format!("/srv/{}/leader", args.name), holder };
     let mut lease = lock.acquire(deadline, printer).await?;
     let result = lock.run(&mut lease).await;

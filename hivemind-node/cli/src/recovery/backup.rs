@@ -13,7 +13,7 @@ use serde::de::IgnoredAny;
 
 use super::backup_encryption::EncryptionArgs;
 use super::backup_series::{path_in_series, surplus};
-use super::backup_summary::{VerifyArgs, missing_regions, regions, verify, warn_of_losses};
+use super::backup_summary::{VerifyArgs, missing_regions, regions, report_regions_on_ships, verify, warn_of_losses};
 use super::partial_backup::PartialBackup;
 use crate::connection::client::ApiClient;
 use crate::connection::server_address::ServerArgs;
@@ -72,6 +72,8 @@ struct SavedBackup {
     voter: String,
     has_ca_key: bool,
     encrypted: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    regions_on_ships: Vec<String>,
 }
 
 pub(crate) async fn run(server: &ServerArgs, args: &BackupArgs, printer: &Printer) -> Result<(), CliError> {
@@ -112,6 +114,7 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         backup.backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
     let state = decoded.cluster_state();
     let has_losses = report_losses(&backup.backup, state, printer);
+    let regions_on_ships = report_regions_on_ships(&backup.backup, state, printer);
     let missing = missing_regions(&backup.backup, state);
     if !missing.is_empty() && args.copy.is_none() {
         // An earlier backup may have the last copy of these regions.
@@ -145,6 +148,7 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         voter: backup.voter.to_string(),
         has_ca_key: backup.ca_key.is_some(),
         encrypted,
+        regions_on_ships,
     };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
     let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };

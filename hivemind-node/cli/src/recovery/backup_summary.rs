@@ -9,7 +9,7 @@ use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::Backup;
 use hivemind_core::size_text;
-use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::region::{RegionInfo, RegionName};
 use hivemind_records::{GLOBAL, RegionState};
 use serde::Serialize;
 
@@ -40,6 +40,8 @@ struct BackupSummary {
     encrypted: bool,
     streams: Vec<StreamSummary>,
     missing_regions: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    regions_on_ships: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -79,6 +81,7 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
         encrypted: is_encrypted,
         streams,
         missing_regions: missing_regions(&head.backup, state),
+        regions_on_ships: report_regions_on_ships(&head.backup, state, printer),
     };
     printer.data(&summary, describe)?;
     if summary.missing_regions.is_empty() {
@@ -98,9 +101,29 @@ pub(super) fn regions(state: &ClusterState) -> impl Iterator<Item = (GroupId, &s
 }
 
 /// The regions that may have records, and are not in a backup.
+fn unsaved_regions<'a>(backup: &'a Backup, state: &'a ClusterState) -> impl Iterator<Item = &'a RegionInfo> {
+    let unsaved = state.regions().iter().filter(|(group, region)| region.has_started && !backup.snapshots.contains_key(group));
+    unsaved.map(|(_, region)| region)
+}
+
+/// The regions that a backup should have, and lacks.
 pub(super) fn missing_regions(backup: &Backup, state: &ClusterState) -> Vec<String> {
-    let missing = state.regions().iter().filter(|(group, region)| region.has_started && !backup.snapshots.contains_key(group));
-    missing.map(|(_, region)| region.name.to_string()).collect()
+    let missing = unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_none());
+    missing.map(|region| region.name.to_string()).collect()
+}
+
+/// Names the regions that no backup can have, because they are on ships. Returns them.
+pub(super) fn report_regions_on_ships(backup: &Backup, state: &ClusterState, printer: &Printer) -> Vec<String> {
+    let on_ships = unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_some());
+    let names: Vec<String> = on_ships.map(|region| region.name.to_string()).collect();
+    if !names.is_empty() {
+        printer.note(&format!(
+            "the backup lacks the regions {}, which are behind NAT. Save their keys on a host of their site, with \
+             `hivemind kv export --region NAME`; docs/reference/backups.md also covers their streams",
+            names.join(", ")
+        ));
+    }
+    names
 }
 
 /// Names the records that a backup lacks because no voter could read them.

@@ -105,7 +105,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     let BackupFile { created, voter, trusted_cas, ca_key, backup } = head;
     let mut backup = backup.decode().map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();
-    let in_backup = state.members().values().filter_map(|member| member.addresses.first().copied());
+    let in_backup = state.members().values().filter(|member| !member.is_aboard()).filter_map(|member| member.addresses.first().copied());
     let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
     let mut options = NewNodeOptions::sole_voter(args.name.as_ref(), &members);
     take_over_roles(&mut options, &state, &voter, server);
@@ -228,7 +228,8 @@ async fn ask_running_members(
     printer: &Printer,
 ) -> Result<Option<ClusterStatus>, CliError> {
     let voters = state.voters().filter_map(|voter| state.member(voter));
-    let others = state.members().values().step_by(state.members().len() / MAX_ASKED + 1);
+    let ashore = || state.members().values().filter(|member| !member.is_aboard());
+    let others = ashore().step_by(ashore().count() / MAX_ASKED + 1);
     let members = voters.chain(others).filter_map(|member| member.addresses.first().copied());
     let _progress = printer.progress("asking the members in the backup whether the cluster works".to_owned());
     let members: BTreeSet<SocketAddr> = members.chain(args.running_hosts.iter().copied()).collect();

@@ -43,8 +43,12 @@ impl NodeHandle {
             self.tunnels.lock().connections.retain(|(_, other)| other.stable_id() != connection.stable_id());
         }
         let mut client = EnrollmentClient::member(&self.identity()).ok()?.for_long_waits();
-        let addresses: Vec<_> =
-            members.iter().flat_map(|member| member.addresses.iter().map(|address| (*address, member.key))).take(attempts).collect();
+        let addresses: Vec<_> = members
+            .iter()
+            .filter(|member| self.may_dial(member))
+            .flat_map(|member| member.addresses.iter().map(|address| (*address, member.key)))
+            .take(attempts)
+            .collect();
         for (address, key) in addresses {
             client.round_trip = self.transport.round_trip_to(&key);
             let connect = async {
@@ -66,13 +70,18 @@ impl NodeHandle {
     pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
         let mut client = EnrollmentClient::member(&self.identity()).ok()?;
         client.round_trip = self.transport.round_trip_to(&member.key);
-        for address in &member.addresses {
+        for address in member.addresses.iter().filter(|_| self.may_dial(member)) {
             let connect = async { open(&client.connect_to_member(*address, member.key).await?).await };
             if let Ok(Some(tunnel)) = timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await {
                 return Some(tunnel);
             }
         }
         None
+    }
+
+    /// The address of a host on another ship may belong to any machine here.
+    fn may_dial(&self, member: &MemberInfo) -> bool {
+        !member.is_aboard() || self.view().is_some_and(|view| view.cluster_state.can_connect(view.node, member.node))
     }
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
 pub(crate) mod tunnels;
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,6 +85,8 @@ pub struct NodeHandle {
     pub(crate) boot: Option<u64>,
     /// Whether the cluster knows of the last reboot of this machine.
     pub(crate) is_boot_reported: watch::Sender<bool>,
+    /// The regions of its site that have no sessions from before that reboot.
+    pub(crate) regions_knowing_boot: watch::Sender<BTreeSet<String>>,
 }
 
 /// A node's copy of a region.

@@ -140,6 +140,7 @@ impl NodeHandle {
         let identity = self.identity();
         for (&group, region) in view.cluster_state.regions() {
             let mut voters: Vec<_> = region.voters.iter().filter_map(|node| view.member(*node)).collect();
+            voters.retain(|voter| view.cluster_state.can_connect(view.node, voter.node));
             // A new voter may still lack records.
             voters.sort_by_key(|voter| (!view.is_reachable(voter.node), !region.reported.contains(&voter.node)));
             for voter in voters {

@@ -7,6 +7,7 @@ mod builder;
 mod ca_rotation;
 mod error;
 mod identity_setup;
+mod local_sessions;
 mod membership;
 mod reboot;
 mod seed_resolver;

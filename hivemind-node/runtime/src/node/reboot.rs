@@ -12,6 +12,7 @@ use hivemind_core::wire::timing::Reboot;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
+use super::local_sessions::end_sessions_of_former_boots;
 use crate::handle::NodeHandle;
 
 const KERNEL_FILE: &str = "/proc/sys/kernel/random/boot_id";
@@ -33,7 +34,7 @@ fn saved_boot(path: &Path) -> Option<u64> {
 
 /// Reports a reboot, if there was one, and then saves the current boot. Like each supervised task, it returns when the node stops.
 pub(super) async fn report_reboot(node: NodeHandle, folder: Option<PathBuf>) {
-    report_and_save(&node, folder).await;
+    tokio::join!(report_and_save(&node, folder.clone()), end_sessions_of_former_boots(&node, folder));
     node.stopped().await;
 }
 

@@ -214,6 +214,7 @@ pub(super) fn spawn_node(
         tunnels: Tunnels::default(),
         boot: current_boot(),
         is_boot_reported: watch::Sender::new(false),
+        regions_knowing_boot: watch::Sender::default(),
     };
     tasks.supervise(&handle, "reports a reboot", (handle.clone(), folder.clone()), |(node, folder)| {
         Box::pin(report_reboot(node.clone(), folder.clone()))

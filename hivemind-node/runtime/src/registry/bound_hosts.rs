@@ -92,9 +92,9 @@ async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError
 }
 
 /// Whether a view shows that the host with this name has left, or has been down for too long. A node that knows only a part of the cluster
-/// cannot tell.
+/// cannot tell. A host that is only cut off is not gone: its site still uses its entries.
 pub fn is_gone(view: &View, name: &NodeName) -> bool {
-    view.cluster_state.is_full() && !view.cluster_state.holds_ties_of(name)
+    view.cluster_state.is_full() && !view.cluster_state.holds_local_ties_of(name)
 }
 
 /// If this node is ephemeral and the entry has an endpoint on it, lets the entry end when the node is gone.

@@ -146,7 +146,7 @@ async fn running_members<'v>(request: &RequestContext, view: &'v View) -> Result
     let identity = request.app.handle.identity();
     let hosts = view.cluster_state.members().values().map(|member| &**member).filter(|member| !view.cluster_state.is_voter(member.node));
     let members: Vec<&MemberInfo> =
-        other_voters(view).chain(hosts.filter(|member| member.node != view.node).take(MAX_ASKED_HOSTS)).collect();
+        other_voters(view).chain(hosts.filter(|member| member.node != view.node && !member.is_aboard()).take(MAX_ASKED_HOSTS)).collect();
     let addresses = members.iter().filter_map(|member| member.addresses.first().copied());
     let answers = ask_members(identity.roots(), addresses).await;
     let answers = answers.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, format!("cannot ask the other members: {error}")))?;

@@ -117,7 +117,9 @@ async fn other_copies<'a>(request: &RequestContext, view: &'a View) -> Result<(V
 
 /// Directly after its start, a node has the cluster state of its cache. That may list it under a former id, so only its name identifies it.
 fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInfo> {
-    likely_hosts_of_copies(state).into_iter().filter(|member| member.name != *own).collect()
+    let site = state.member_by_name(own).and_then(|own| own.site());
+    let on_own_ship = state.members().values().map(|member| &**member).filter(|member| member.is_aboard() && member.site() == site);
+    likely_hosts_of_copies(state).into_iter().chain(on_own_ship).filter(|member| member.name != *own).collect()
 }
 
 /// What the members of the first release have of the current Raft group of a region. They do not know the question for all copies.

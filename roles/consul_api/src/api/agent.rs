@@ -19,7 +19,8 @@ fn address(view: &View, node: NodeId) -> Option<String> {
 }
 
 fn leader_address(request: &Request<'_>, view: &View) -> String {
-    request.node.leader().filter(|_| !view.condition.degraded).and_then(|leader| address(view, leader)).unwrap_or_default()
+    let leader = request.node.leader().filter(|_| !view.condition.degraded);
+    leader.or_else(|| request.local_voter(view)).and_then(|leader| address(view, leader)).unwrap_or_default()
 }
 
 pub(super) fn leader(request: &Request<'_>) -> Reply {

@@ -72,9 +72,11 @@ impl Answer {
 
 /// Refuses a read without a quorum, unless the client accepts old data.
 async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
-    let is_recent = match request.readable_view()?.condition {
+    let view = request.readable_view()?;
+    let is_recent = match view.condition {
         _ if request.has("consistent") => request.node.read_with_quorum().await,
         condition if condition == Condition::default() || request.has("stale") || request.has("cached") => true,
+        _ if request.local_voter(&view).is_some() => true,
         _ => timeout(PATIENCE, request.node.until_current()).await == Ok(true),
     };
     is_recent.then_some(()).ok_or_else(Refusal::no_leader)

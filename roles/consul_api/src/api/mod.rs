@@ -38,14 +38,22 @@ use crate::directory::Directory;
 pub(crate) struct Api {
     listen: Vec<SocketAddr>,
     datacenter: String,
+    region: String,
     directory: watch::Receiver<Arc<Directory>>,
     answers: AnswerCache,
     reader: KeyReader,
 }
 
 impl Api {
-    pub(crate) fn new(listen: Vec<SocketAddr>, datacenter: &str, directory: watch::Receiver<Arc<Directory>>) -> Self {
-        Api { listen, datacenter: datacenter.to_owned(), directory, answers: AnswerCache::default(), reader: KeyReader::new() }
+    pub(crate) fn new(listen: Vec<SocketAddr>, datacenter: &str, region: &str, directory: watch::Receiver<Arc<Directory>>) -> Self {
+        Api {
+            listen,
+            datacenter: datacenter.to_owned(),
+            region: region.to_owned(),
+            directory,
+            answers: AnswerCache::default(),
+            reader: KeyReader::new(),
+        }
     }
 
     async fn route(&self, call: ApiCall<'_>) -> Reply {
@@ -58,7 +66,7 @@ impl Api {
             ));
         }
         let parameters = request::parameters(call.head);
-        let request = Request::new(call, &self.datacenter, &self.directory)?;
+        let request = Request::new(call, &self.datacenter, &self.region, &self.directory)?;
         let Some((route, argument)) = routes::find(method.as_str(), &path) else {
             let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/reference/consul.md lists what it serves");
             return Err(Refusal(StatusCode::NOT_IMPLEMENTED, reason));

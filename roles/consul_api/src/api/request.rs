@@ -8,10 +8,10 @@ use bytes::Bytes;
 use hivemind_client::later::{ANONYMOUS, Sender};
 use hivemind_client::{ApiCall, ApiNode, KeyClient, Retry, idempotency_key};
 use hivemind_client::{Consistency, NodeSide as _};
+use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::{Grants, Right};
-use hivemind_types::wire::region::RegionName;
 use http::request::Parts;
 use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::watch;
@@ -31,6 +31,7 @@ pub(super) struct Request<'a> {
     pub(super) node: &'a dyn ApiNode,
     pub(super) body: Bytes,
     pub(super) datacenter: &'a str,
+    region: &'a str,
     pub(super) directory: &'a watch::Receiver<Arc<Directory>>,
     parameters: Vec<(Cow<'a, str>, Cow<'a, str>)>,
     /// The secret of a credential that exists.
@@ -54,12 +55,18 @@ pub(super) fn token(head: &Parts) -> Option<String> {
 }
 
 impl<'a> Request<'a> {
-    pub(super) fn new(call: ApiCall<'a>, datacenter: &'a str, directory: &'a watch::Receiver<Arc<Directory>>) -> Result<Self, Refusal> {
+    pub(super) fn new(
+        call: ApiCall<'a>,
+        datacenter: &'a str,
+        region: &'a str,
+        directory: &'a watch::Receiver<Arc<Directory>>,
+    ) -> Result<Self, Refusal> {
         let ApiCall { node, head, body, anonymous } = call;
         let mut request = Request {
             node,
             body,
             datacenter,
+            region,
             directory,
             parameters: parameters(head).collect(),
             token: token(head),
@@ -172,7 +179,7 @@ impl<'a> Request<'a> {
     }
 
     pub(super) fn keys(&self, right: Right) -> Result<KeyClient<'a>, Refusal> {
-        let region = self.node.region(RegionName::GLOBAL).without_copies().with_retry(self.retry.clone());
+        let region = self.node.region(self.region).without_copies().with_retry(self.retry.clone());
         let region = if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author(ANONYMOUS) };
         Ok(KeyClient { node: self.node, region })
     }
@@ -186,9 +193,17 @@ impl<'a> Request<'a> {
         self.node.right_of(self.token.as_deref()?).map(|(id, _)| id)
     }
 
+    /// A voter of the region, if that is in the site of this node, and a majority seems to run. The site then works like a datacenter of
+    /// Consul with servers of its own, also while it is cut off.
+    pub(super) fn local_voter(&self, view: &View) -> Option<NodeId> {
+        let voters = &view.cluster_state.local_region(self.region, view.node)?.voters;
+        let running = || voters.iter().copied().filter(|voter| view.is_reachable(*voter));
+        running().next().filter(|_| 2 * running().count() > voters.len())
+    }
+
     /// Adds the headers of a read.
     pub(super) fn with_index(&self, index: u64, mut response: Response<Bytes>) -> Response<Bytes> {
-        let has_leader = self.node.view().is_some_and(|view| !view.condition.degraded);
+        let has_leader = self.node.view().is_some_and(|view| !view.condition.degraded || self.local_voter(&view).is_some());
         // A host hears from the leader only every few seconds. Clients would take that for the age of the data.
         let age = if has_leader { Duration::ZERO } else { self.node.leader_silence() };
         let headers = response.headers_mut();

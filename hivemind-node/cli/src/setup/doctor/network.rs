@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use hivemind_api::Anonymous;
 use hivemind_api::model::Status;
 use hivemind_core::keys::Keys as _;
+use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_daemon::roles::is_own_address;
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_net::{listen as listen_http, listen_early};
@@ -78,9 +79,17 @@ fn port_result(check: &'static str, address: SocketAddr, setting: &str, is_runni
 /// At most this many known members are asked if the seeds do not answer.
 const MAX_ASKED_MEMBERS: usize = 5;
 
+/// The members that this node knew last, except those on other ships. Their addresses may belong to any machine here.
+fn known_members(settings: &NodeSettings) -> Vec<MemberInfo> {
+    let mut members = read_last_members(&settings.data_dir);
+    let site = members.iter().find(|member| member.name == settings.name).and_then(MemberInfo::site).map(str::to_owned);
+    members.retain(|member| !member.is_aboard() || member.site() == site.as_deref());
+    members
+}
+
 /// Names the seeds and known members that only small packets reach.
 pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
-    let mut members = read_last_members(&settings.data_dir);
+    let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
     members.sort_by_key(|member| !member.voter_eligible);
     let known = members.iter().filter_map(|member| member.addresses.first().copied()).take(MAX_ASKED_MEMBERS);
@@ -139,7 +148,7 @@ pub(super) async fn check_seeds(settings: &NodeSettings, identity: Option<&NodeI
 /// Looks for a process on another machine that runs with this node's key. While it runs, the daemon of this machine does not start.
 pub(super) async fn check_other_instance(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
     let key = identity.keys().public();
-    let (own, mut others): (Vec<_>, Vec<_>) = read_last_members(&settings.data_dir).into_iter().partition(|member| member.key == key);
+    let (own, mut others): (Vec<_>, Vec<_>) = known_members(settings).into_iter().partition(|member| member.key == key);
     others.sort_by_key(|member| !member.voter_eligible);
     let known = others.iter().filter_map(|member| member.addresses.first().copied()).take(MAX_ASKED_MEMBERS);
     let asked = known.chain(settings.seeds.iter().filter_map(Seed::address)).collect();
@@ -164,7 +173,7 @@ pub(super) async fn check_other_instance(settings: &NodeSettings, identity: &Nod
 
 /// Has members that this node knew last check its membership. `None` if none of them answers.
 async fn ask_known_members(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
-    let mut members = read_last_members(&settings.data_dir);
+    let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
     members.sort_by_key(|member| !member.voter_eligible);
     let mut result = None;

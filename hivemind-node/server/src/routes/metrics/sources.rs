@@ -64,9 +64,10 @@ pub(super) fn seems_to_run(view: &View, node: NodeId) -> bool {
     view.member(node).is_some() && matches!(state(view, node), MemberState::Reachable | MemberState::Unknown)
 }
 
-/// The voters of each region that has started, by its name.
+/// The voters of each region that has started, by its name. The regions on ships have their metrics aboard.
 pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
-    let created = view.cluster_state.regions().values().filter(|region| region.has_started);
+    let created =
+        view.cluster_state.regions().values().filter(|region| region.has_started && view.cluster_state.reaches_region(view.node, region));
     let created = created.map(|region| (region.name.as_str(), region.voters.iter().copied().collect()));
     created.chain([(RegionName::GLOBAL, view.cluster_state.voters().collect())]).collect()
 }

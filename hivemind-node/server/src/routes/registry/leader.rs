@@ -5,16 +5,18 @@ use std::time::Duration;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
+use hivemind_client::ClientError;
 use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision};
 
 use super::{RegistryAccess, SERVICE, delete_entry, holder, lease_key, name, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::IDEMPOTENCY_KEY;
+use crate::parameter::{AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, RECORD_CONSISTENCY, REGION, WAIT};
 use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
+use crate::routes::records::api_error;
 
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
 const MIN_LIFETIME: Duration = Duration::from_secs(1);
@@ -24,15 +26,16 @@ const MAX_LIFETIME: Duration = Duration::from_hours(365 * 24);
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<Lease>("/srv/{registered}/leader", "getLeader", "The host that leads a service, and its lease")
         .path_parameters(&[SERVICE])
+        .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION])
         .handled_by(|request| Box::pin(leader(request))),
     Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
         .path_parameters(&[SERVICE])
-        .parameters(&[])
         .entry_json::<LeaseBody>()
         .answers_from_results()
         .handled(&WithQuery(|request, query| Box::pin(lead(request, query)))),
     delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
         .path_parameters(&[SERVICE])
+        .parameters(&[REGION, IF_MATCH])
         .handled_by(|request| Box::pin(resign(request))),
 ];
 
@@ -49,9 +52,18 @@ fn answer(lease: &Record) -> JsonObject {
     answer
 }
 
+/// The leases in the region of the request. A misspelt region must not look like one without a lease.
+fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
+    let region = &request.options.region;
+    if !region.is_global() && request.view()?.cluster_state.region(region).is_none() {
+        return Err(api_error(ClientError::NoSuchRegion { region: region.as_str().into() }));
+    }
+    Ok(RegistryAccess::new(request))
+}
+
 async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
-    let lease = RegistryAccess::new(request).record(&lease_key(&service)).await?;
+    let lease = leases(request)?.record(&lease_key(&service)).await?;
     let lease = lease.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, format!("no host leads the service {service}")))?;
     Ok(respond(&answer(&lease), lease.revision))
 }
@@ -64,7 +76,7 @@ route_query! {
 
 /// Acquires or renews the lease.
 async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, ApiError> {
-    let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
+    let (registry, service) = (leases(request)?, name(request, 0)?);
     let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
     let host = EntryName::new(&host).map_err(bad_body)?;
     let lifetime = query.lifetime.max(MIN_LIFETIME);
@@ -114,9 +126,11 @@ impl RegistryAccess<'_> {
             Ok(written) => written.ok_or_else(not_written),
             Err(error) if error.kind == ApiErrorKind::Changed => {
                 let leader = self.leader(service).await.ok().flatten().unwrap_or_else(|| "another host".to_owned());
+                let region = &self.request.options.region;
+                let region = if region.is_global() { String::new() } else { format!("&region={region}") };
                 let detail = format!(
-                    "{leader} leads the service {service}; wait for a change with GET /srv/{service}/leader?after=TOKEN&wait=1m, or send the \
-                     token to renew your own lease"
+                    "{leader} leads the service {service}; wait for a change with GET /srv/{service}/leader?after=TOKEN&wait=1m{region}, or \
+                     send the token to renew your own lease"
                 );
                 Err(ApiError { kind: ApiErrorKind::Conflict, detail, ..error })
             }
@@ -144,6 +158,6 @@ async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
     })?;
     let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(lease_key(&service)) };
-    let revision = RegistryAccess::new(request).write(vec![deletion]).await?.unwrap_or(token);
+    let revision = leases(request)?.write(vec![deletion]).await?.unwrap_or(token);
     Ok(response::json(&Written { revision: revision.0, count: 1 }))
 }

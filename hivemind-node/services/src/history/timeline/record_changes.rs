@@ -91,11 +91,16 @@ impl RecordChanges {
 
     /// Adds the selected changes to a page.
     pub async fn add_to(&mut self, page: &mut Timeline) {
+        let mut on_ships = Vec::new();
         for region in self.regions() {
             match self.read(&region, MAX_COUNTED).await {
                 Ok((entries, rest)) => self.selection.add_to(page, &mut entries.iter(), rest),
+                Err(ClientError::OnOtherShip { .. }) => on_ships.push(region),
                 Err(error) => page.missing.push(format!("changes of keys in the region {region} are missing: {error}")),
             }
+        }
+        if !on_ships.is_empty() {
+            page.missing.push(format!("changes of keys in regions behind NAT are shown only in their sites: {}", on_ships.join(", ")));
         }
     }
 
