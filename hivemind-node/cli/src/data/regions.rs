@@ -135,9 +135,6 @@ async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Resul
         let group = format!("\n{}", describe_groups(group.as_slice(), placements));
         table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress)
     })?;
-    if found.report.group.is_none() {
-        printer.note("this host cannot ask the voters of the region. If they are behind NAT, run this command in their site");
-    }
     note_missing_hosts(&found.report.region, printer);
     Ok(())
 }

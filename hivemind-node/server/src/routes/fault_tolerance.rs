@@ -111,8 +111,7 @@ impl Survey {
     pub(super) fn other_ship(&self, group: GroupId) -> Option<&str> {
         let state = &self.view.cluster_state;
         let region = state.regions().get(&group).filter(|_| !self.groups.contains_key(&group))?;
-        let aboard = region.voters.iter().copied().filter(|voter| state.is_aboard(*voter));
-        state.site_of(aboard.max_by_key(|voter| state.fits_region(*voter, region))?)
+        state.ship_of_region(region)
     }
 
     /// The sites and the leaders of all groups.

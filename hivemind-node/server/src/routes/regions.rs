@@ -117,8 +117,7 @@ fn with_voters(view: &View, region: &RegionInfo, is_voter: impl Fn(NodeId) -> bo
 }
 
 fn report(survey: &Survey, group: GroupId, region: &RegionInfo) -> RegionReport {
-    let was_asked = survey.view.cluster_state.reaches_region(survey.view.node, region);
-    let is_voter = |node| region.has_started && if was_asked { survey.is_voter(group, node) } else { region.reported.contains(&node) };
+    let is_voter = |node| region.has_started && survey.is_voter(group, node);
     RegionReport { region: with_voters(&survey.view, region, is_voter), group: survey.group(group) }
 }
 
