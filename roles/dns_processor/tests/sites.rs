@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use domain::base::iana::{Rcode, Rtype};
-use hivemind_dns_processor::DnsProcessor;
+use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::{Zone, ZoneSettings};
 use hivemind_sections::catalog::CatalogHost;
 use hivemind_sections::{Health, HealthStatus, RecordData};

@@ -70,8 +70,8 @@ fn each_site_gets_its_own_instances_and_no_private_address_of_another() {
     resolve_until(ship_dns, "pump.service.hive SRV", &["1 1 81 c0a80109.addr.hive."]);
 
     // A member in another site answers for these hosts.
-    expect_template(&rome, &format!("near: rome1, all: rome1 {}, pump:.", oslo.name));
-    expect_template(&boreas, &format!("near: b1, all: b1 rome1 {}, pump: 192.168.1.9:82.", oslo.name));
+    expect_template(&rome, "near: rome1, all: eu1 rome1, pump:.");
+    expect_template(&boreas, "near: b1, all: b1 eu1 rome1, pump: 192.168.1.9:82.");
 
     let from_consul = |path| blocking_http::json::<Value>(consul, path).unwrap_or_default().to_string();
     let read = || {
@@ -90,5 +90,5 @@ fn each_site_gets_its_own_instances_and_no_private_address_of_another() {
     }
     expect_output(&rome, "explain b.example.org", "to web, near first");
     run(&rome, "service drain web").success();
-    expect_template(&rome, &format!("near: {},", oslo.name));
+    expect_template(&rome, "near: eu1,");
 }
