@@ -45,6 +45,8 @@ impl SlowLink {
 #[derive(Debug)]
 struct LinkState {
     link: SlowLink,
+    /// The number of the node's site, within which the link does not count.
+    site: Option<usize>,
     uplink_free_at: Time,
     downlink_free_at: Time,
     /// The size of all large frames that were queued for it, in both directions.
@@ -101,7 +103,13 @@ pub struct Bandwidth {
 impl Bandwidth {
     /// Puts a node behind a slow link.
     pub(crate) fn limit(&mut self, slot: Slot, link: SlowLink) {
-        self.links.insert(slot, LinkState { link, uplink_free_at: Time::ZERO, downlink_free_at: Time::ZERO, large_bytes: 0 });
+        self.links.insert(slot, LinkState { link, site: None, uplink_free_at: Time::ZERO, downlink_free_at: Time::ZERO, large_bytes: 0 });
+    }
+
+    /// Puts a node behind a slow link to other sites.
+    pub(crate) fn limit_beyond(&mut self, slot: Slot, site: usize, link: SlowLink) {
+        self.limit(slot, link);
+        self.links.entry(slot).and_modify(|state| state.site = Some(site));
     }
 
     /// Makes all links fast. Queued frames keep their order.
@@ -120,7 +128,9 @@ impl Bandwidth {
     }
 
     fn links_between(&self, from: Slot, to: Slot) -> impl Iterator<Item = SlowLink> {
-        [from, to].into_iter().filter_map(|slot| Some(self.links.get(&slot)?.link))
+        let ends = [from, to].map(|slot| self.links.get(&slot));
+        let is_local = matches!(ends, [Some(one), Some(other)] if one.site.is_some() && one.site == other.site);
+        ends.into_iter().flatten().filter(move |_| !is_local).map(|state| state.link)
     }
 
     /// Returns what slow links add to the way from one node to another.

@@ -46,6 +46,7 @@ pub mod roles;
 pub mod scenario;
 pub mod session_holders;
 pub mod sim_keys;
+pub mod site_links;
 pub mod summary;
 pub mod time_bounds;
 pub mod time_queue;

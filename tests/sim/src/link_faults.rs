@@ -6,6 +6,7 @@ use std::time::Duration;
 use hivemind_core::time::Time;
 
 use crate::network::Slot;
+use crate::site_links::SiteLinks;
 
 /// Cuts are forgotten this long after they ended.
 const RETENTION: Duration = Duration::from_secs(120);
@@ -61,6 +62,7 @@ pub struct LinkFaults {
     ended: VecDeque<(Time, LinkFault)>,
     /// The links that hold or held their packets, with the time at which they release them.
     held: BTreeMap<(Slot, Slot), Time>,
+    pub(crate) sites: SiteLinks,
 }
 
 impl LinkFaults {
@@ -92,7 +94,7 @@ impl LinkFaults {
 
     /// Returns whether the link from one node to another is cut.
     pub fn is_cut(&self, from: Slot, to: Slot) -> bool {
-        self.active.iter().any(|fault| fault.loss_ppm == TOTAL_LOSS_PPM && fault.covers(from, to))
+        self.sites.is_cut(from, to) || self.active.iter().any(|fault| fault.loss_ppm == TOTAL_LOSS_PPM && fault.covers(from, to))
     }
 
     /// Returns the additional loss on a link that is not cut, in parts per million.

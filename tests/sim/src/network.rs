@@ -116,7 +116,7 @@ pub struct Network {
     connections: Vec<BTreeMap<Slot, ConnectionState>>,
     dialers: Vec<Dialer>,
     limits: TransportLimits,
-    link_faults: LinkFaults,
+    pub(crate) link_faults: LinkFaults,
     pub(crate) routers: Routers,
     pub(crate) bandwidth: Bandwidth,
 }
@@ -220,7 +220,7 @@ impl Network {
 
     /// See [`LinkFaults::last_disconnected`].
     pub fn last_disconnected(&self, one: Slot, other: Slot, now: Time) -> Option<Time> {
-        self.link_faults.last_disconnected(one, other, now)
+        self.link_faults.last_disconnected(one, other, now).max(self.link_faults.sites.repaired_at(one, other))
     }
 
     /// Returns whether `from` believes that it has a connection to `to`.
@@ -286,7 +286,7 @@ impl Network {
         let Some(connection) = self.connections[from.index()].get(&to).filter(is_usable).copied() else {
             return Delivery::NoConnection(self.dialers[from.index()].route(now, to, recipient.by_key, (channel, bytes), &self.limits));
         };
-        if !self.routers.pass(now, from, to) {
+        if !self.passes_nat(now, from, to) {
             return Delivery::Lost;
         }
         if let Some(breaks_at) = connection.breaks_at {
@@ -312,6 +312,10 @@ impl Network {
         };
         self.connections[from.index()].insert(to, ConnectionState { breaks_at: Some(breaks_at), ..connection });
         Delivery::ConnectionBreaks(breaks_at)
+    }
+
+    fn passes_nat(&mut self, now: Time, from: Slot, to: Slot) -> bool {
+        self.link_faults.sites.are_together(from, to) || self.routers.pass(now, from, to)
     }
 
     /// Records a frame at the receiving side of a connection. Returns false if that side has no connection and is not opening
@@ -343,7 +347,7 @@ impl Network {
 
     /// Returns when a handshake message arrives that is sent now, or `None` if it is lost.
     pub fn handshake_arrival(&mut self, now: Time, from: Slot, to: Slot) -> Option<Time> {
-        self.reachable_process(from, to).filter(|_| self.routers.pass(now, from, to))?;
+        self.reachable_process(from, to).filter(|_| self.passes_nat(now, from, to))?;
         Some(now + self.stream_latency(from, to, HANDSHAKE_BYTES))
     }
 

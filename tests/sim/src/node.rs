@@ -16,6 +16,7 @@ use hivemind_core::storage::RecoveredRaftLog;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::Section;
+use hivemind_core::wire::site::{Location, SiteName};
 
 use crate::byzantine_member::ByzantineMember;
 use crate::checkers::opened_on;
@@ -58,8 +59,10 @@ pub struct SimNode {
     pub keys: Arc<SimKeys>,
     /// Address on which it listens for peers.
     pub address: SocketAddr,
-    /// Whether it is behind NAT, and advertises no address.
+    /// Whether it is behind NAT. Without a site, it then advertises no address.
     pub is_behind_nat: bool,
+    /// Its site.
+    pub site: Option<SiteName>,
     /// Addresses of the nodes through which it joins. `None`: all voters.
     pub seeds: Option<Vec<SocketAddr>>,
     /// The disk, which outlives the process.
@@ -186,6 +189,7 @@ impl SimNode {
             keys: Arc::new(SimKeys::new(seed, u64::from(slot.0))),
             address: peer_address(slot),
             is_behind_nat: false,
+            site: None,
             seeds: None,
             disk: SimDisk::default(),
             disk_busy_until: Time::ZERO,
@@ -219,7 +223,14 @@ impl SimNode {
 
     /// Returns the addresses that other nodes can connect to.
     pub fn advertised(&self) -> Vec<SocketAddr> {
-        if self.is_behind_nat { Vec::new() } else { vec![self.address] }
+        if self.is_behind_nat && self.site.is_none() { Vec::new() } else { vec![self.address] }
+    }
+
+    /// Returns the shared settings with the location of this node.
+    pub fn settings(&self, shared: &SharedStartup) -> Settings {
+        let mut settings = shared.settings.clone();
+        settings.set_location(self.site.clone().map(|site| Location::new(site, self.is_behind_nat)).as_ref());
+        settings
     }
 
     /// Returns the public key.
@@ -258,7 +269,7 @@ impl SimNode {
             first_voters: Vec::new(),
             bootstrap: (self.slot == Slot(0) && !is_bootstrapped).then_some(shared.bootstrap),
             recovered: self.disk.recover(),
-            settings: shared.settings.clone(),
+            settings: self.settings(shared),
             keys: self.keys.clone(),
             seed: shared.seed ^ (u64::from(self.slot.0) << 32) ^ u64::from(self.boot_count),
         };

@@ -57,7 +57,7 @@ fn member_info(node: &SimNode, shared: &SharedStartup) -> MemberInfo {
         first_joined: Default::default(),
         roles: node.roles().iter().map(InstalledRole::spec).cloned().collect(),
         voter_eligible: node.kind == NodeKind::Voter,
-        features: shared.settings.features.clone(),
+        features: node.settings(shared).features,
         is_drained: false,
         drain_reason: None,
         grants: Grants::everything(),

@@ -52,3 +52,12 @@ fn only_crashed_hosts_behind_nat_are_removed() {
 fn a_crashed_host_is_gone_from_dns_within_three_seconds_at_the_median() {
     assert!(millis(&passing(Scenario::Crash, 12, None), LatencyMetric::RemovedFromDns).0 <= 3_000);
 }
+
+#[test]
+fn sites_and_ships_work_by_themselves_and_no_host_is_removed() {
+    let sites = passing(Scenario::Sites, 45, None);
+    assert!(millis(&sites, LatencyMetric::RemovedFromDns).1 <= 5_000);
+    let voyage = passing(Scenario::Voyage, 8, None);
+    assert!(voyage.incidents.of(Incident::EpochAdvance) > 0);
+    assert_eq!([sites, voyage].map(|result| result.incidents.of(Incident::Leave)), [0, 0]);
+}

@@ -48,6 +48,10 @@ impl DnsAnswerChecker {
             };
             unchecked_names.push(name.clone());
             let Some(member) = view.cluster_state.member_by_name(name) else { continue };
+            // Only a committed event sets this mark.
+            if view.has_failed(member.node) {
+                continue;
+            }
             if member.node == config.node || supersedes(history, member.joined, config.node) {
                 let details =
                     format!("{name} has disappeared from DNS, but {} is a member at {}", member.node, view.cluster_state.position());
@@ -61,7 +65,7 @@ impl DnsAnswerChecker {
     ///
     /// # Errors
     /// S5, if they differ: a host with an active config has no DNS answer, or the other way round.
-    pub fn zone_changed(&mut self, at: CheckContext<'_>, zone: &Zone) -> Result<(), Violation> {
+    pub fn zone_changed(&mut self, at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<(), Violation> {
         let Some(directory) = self.last_directory.of(at.slot) else { return Ok(()) };
         if zone.hosts() != directory.len() {
             let details = format!("DNS has {} hosts, but {} have an active config", zone.hosts(), directory.len());
@@ -69,13 +73,19 @@ impl DnsAnswerChecker {
         }
         for name in self.unchecked_names.of(at.slot).drain(..) {
             let resolves = resolves(zone, &name);
-            if resolves != directory.contains_key(&name) {
+            if resolves != (directory.contains_key(&name) && !is_out_of_reach(view, &name)) {
                 let details = format!("DNS {} for {name}", if resolves { "still answers" } else { "has no answer" });
                 return Err(at.violation_with(Invariant::S5, &name, details));
             }
         }
         Ok(())
     }
+}
+
+/// Returns whether clients in the site of a DNS server cannot use the address of a host. All simulated addresses are private.
+fn is_out_of_reach(view: &View, name: &NodeName) -> bool {
+    let Some(host) = view.member_by_name(name).filter(|_| view.site().is_some()) else { return false };
+    !view.is_reachable(host.node) || (host.is_aboard() && host.site() != view.site())
 }
 
 /// Returns whether the join at `index` also ended the membership `old`.
@@ -113,8 +123,8 @@ mod tests {
         let zone = Zone::new(ZoneSettings::new(&["hive."]).expect("a valid zone"));
         let mut checker = DnsAnswerChecker::default();
         checker.directory_changed(at(&node), &history, &view, &directory(&[])).expect("nothing");
-        checker.zone_changed(at(&node), &zone).expect("no active config and no DNS answer");
+        checker.zone_changed(at(&node), &view, &zone).expect("no active config and no DNS answer");
         checker.directory_changed(at(&node), &history, &view, &directory(&["n1"])).expect("a new host");
-        assert_eq!(checker.zone_changed(at(&node), &zone).expect_err("not answered").invariant, Invariant::S5);
+        assert_eq!(checker.zone_changed(at(&node), &view, &zone).expect_err("not answered").invariant, Invariant::S5);
     }
 }

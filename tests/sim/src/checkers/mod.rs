@@ -18,6 +18,7 @@ mod health;
 mod intact_copies;
 mod kept_copies;
 mod linearizability;
+mod local_hosts;
 mod log_agreement;
 mod regions;
 mod runs;
@@ -47,6 +48,7 @@ pub use intact_copies::{IntactCopiesChecker, incomplete_copy};
 pub(crate) use intact_copies::{opened_on, state_of};
 pub use kept_copies::KeptCopiesChecker;
 pub use linearizability::{LinearizabilityChecker, RegisterOperation};
+pub use local_hosts::check_local_hosts;
 pub use log_agreement::LogAgreementChecker;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
 pub(crate) use regions::{ask as ask_region, content_of};
@@ -72,7 +74,7 @@ pub enum Invariant {
     S3,
     /// On a subscriber, a config never goes back to an older version, and it is signed by its owner.
     S4,
-    /// A member disappears from a view or from DNS only because of a committed event.
+    /// A member disappears from a view or from DNS only because of a committed event. A DNS server with a site also leaves out what it cannot reach.
     S5,
     /// A node accepts only resync messages from senders below its floor or with another epoch tag.
     S6,
@@ -97,6 +99,8 @@ pub enum Invariant {
     S15,
     /// A host that is down keeps its last config, which routes no traffic.
     S16,
+    /// A subscriber never stops serving a healthy host of its own site.
+    S17,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.

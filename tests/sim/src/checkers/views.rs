@@ -144,6 +144,7 @@ fn difference_of_member(node: NodeId, found: &ClusterState, expected: &ClusterSt
             cluster_state.is_member(node),
             cluster_state.raft_members().get(&node).copied(),
             cluster_state.restarting_until(node),
+            cluster_state.is_cut_off(node),
             is_listed(node, cluster_state),
         )
     };
@@ -153,9 +154,14 @@ fn difference_of_member(node: NodeId, found: &ClusterState, expected: &ClusterSt
     let is_in_scope = found.is_full()
         || expected.raft_members().contains_key(&node)
         || is_listed(node, expected)
+        || is_local_subscriber(node, found.scope(), expected)
         || own_neighborhood(found)
             .and_then(|(number, _)| expected.neighborhoods().get(&number))
             .is_some_and(|neighborhood| neighborhood.members.contains(&node));
+    // The committed state does not have the site of a former member.
+    if matches!(found.scope(), Scope::Slice(owner) if !expected.is_member(owner)) && found.site_of(node).is_some() {
+        return None;
+    }
     let should = expected.member(node).filter(|_| is_in_scope);
     if found.member(node) != should {
         return Some(format!("member {node} is {:?}, not {should:?}", found.member(node)));
@@ -163,6 +169,11 @@ fn difference_of_member(node: NodeId, found: &ClusterState, expected: &ClusterSt
     let member = should?;
     let found_by = [found.member_by_name(&member.name), found.member_by_key(&member.key)].map(|owner| owner.map(|owner| owner.node));
     (found_by != [Some(node); 2]).then(|| format!("a search for {node} by its name {} and by its key finds {found_by:?}", member.name))
+}
+
+fn is_local_subscriber(node: NodeId, scope: Scope, state: &ClusterState) -> bool {
+    let Scope::Slice(owner) = scope else { return false };
+    state.member(node).is_some_and(|member| member.is_subscriber() && member.site().is_some() && member.site() == state.site_of(owner))
 }
 
 fn is_listed(node: NodeId, cluster_state: &ClusterState) -> bool {

@@ -16,6 +16,7 @@ mod idle;
 mod join;
 mod large_run;
 mod leader_crash;
+mod list;
 mod mass_crash;
 mod mass_start;
 mod membership;
@@ -28,6 +29,7 @@ mod publish;
 mod recovery;
 mod region;
 mod region_recovery;
+mod sites;
 mod slow_links;
 mod starvation;
 mod watchers;
@@ -36,7 +38,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use clap::ValueEnum;
 use hivemind_core::ids::NodeName;
 use hivemind_core::rng::Rng;
 use hivemind_core::settings::Settings;
@@ -46,6 +47,7 @@ use self::chaos::{ChaosSetup, ChaosState};
 pub use self::damaged_files::FileFlaw;
 use self::damaged_files::FileWatch;
 use self::delays::Delays;
+pub use self::list::Scenario;
 use crate::checkers::{HealthChecker, Invariant, Violation};
 use crate::dialer::TransportLimits;
 use crate::fault_profile::FaultLevel;
@@ -68,140 +70,6 @@ const START_INTERVAL: Duration = Duration::from_micros(500);
 const SETTLE_TIME: Duration = Duration::from_secs(10);
 /// Pause before a cluster counts as idle. Each node first connects to all its neighbors.
 const IDLE_SETTLE_TIME: Duration = Duration::from_secs(60);
-
-/// The value of `--scenario`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Scenario {
-    /// Nothing happens. Measures the cost of an idle cluster.
-    Idle,
-    /// Members join, leave and announce restarts. Measures how fast events spread.
-    Membership,
-    /// Hosts crash. Measures how fast they disappear from DNS. With faults, any process may also crash and restart in between.
-    Crash,
-    /// Hosts still send, but receive nothing. Measures how fast they disappear from DNS.
-    DeafHost,
-    /// Nodes join. Measures how fast they are members, have caught up, and are known to all.
-    Join,
-    /// Hosts publish new configs. Measures how fast all subscribers have them.
-    Publish,
-    /// A tenth of the hosts gets little CPU time, and another tenth loses 20 % of its packets, while other hosts crash.
-    Starvation,
-    /// The leader crashes. Measures how long a client waits that sends a request at that moment.
-    LeaderCrash,
-    /// 50, 80 and 90 % of the nodes crash at once. Measures how fast the others learn of the next event.
-    MassCrash,
-    /// Half of the subscribers are cut off while hosts publish. Measures how fast they resync, and with how many bytes.
-    Partition,
-    /// All faults of the level happen while members join, leave and publish; then they stop. The seed chooses settings, faults
-    /// and, without `--nodes`, the size.
-    Chaos,
-    /// One voter at a time is impaired in a way that probes do not detect. Members must still get answers.
-    GrayFailure,
-    /// A cluster starts on two slow cores, loses most of its CPU time for a while, and gets it back. No running member
-    /// may be evicted.
-    Overload,
-    /// The cluster loses the majority of its voters, and an operator continues it with one. The others may return later.
-    Recovery,
-    /// A voter is started from an old copy of its disk, and then the leader crashes. No acknowledged change may be lost.
-    OldDisk,
-    /// A voter loses the log of one Raft group, and the leader crashes. No acknowledged change may be lost, and the voter gets a new copy.
-    DamagedCopy,
-    /// Several voters cannot write the logs of their regions for a while. The region must continue without a restart.
-    FailingLogs,
-    /// Nodes pause for 1 to 60 s. A short pause must change no vote, copy or session.
-    Pauses,
-    /// Ephemeral hosts crash, and return, are replaced or are forgotten. No new host may inherit a run.
-    Ephemeral,
-    /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
-    DamagedFiles,
-    /// Large writes and many large reads cross slow links. All must succeed, and no body may be sent again and again.
-    SlowLinks,
-    /// The leader of the region crashes again and again. 1,000 watchers must see every change.
-    Watchers,
-    /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
-    Region,
-    /// Operators send and cancel runs under the faults of `chaos`, while a stolen voter tries to change, redirect and repeat them.
-    Runs,
-    /// One command for all nodes. Measures how fast all have taken it, and how many messages the leader sends.
-    LargeRun,
-    /// Single events in an idle cluster. Measures how fast 99.9 % and all nodes have each.
-    Event,
-    /// All nodes lose power, and start at the same moment.
-    MassStart,
-    /// 1,000 new hosts start each second.
-    MassJoin,
-    /// All hosts publish within a second, for up to 50 subscribers.
-    MassPublish,
-    /// The network is cut in halves, for half an hour by default. Measures how fast all nodes are back.
-    Halves,
-    /// A third of the hosts is behind NAT. They publish, lose their mappings, and crash.
-    Nat,
-}
-
-impl Scenario {
-    /// Returns the name on the command line.
-    pub fn name(self) -> &'static str {
-        match self {
-            Scenario::Idle => "idle",
-            Scenario::Membership => "membership",
-            Scenario::Crash => "crash",
-            Scenario::DeafHost => "deaf-host",
-            Scenario::Join => "join",
-            Scenario::Publish => "publish",
-            Scenario::Starvation => "starvation",
-            Scenario::LeaderCrash => "leader-crash",
-            Scenario::MassCrash => "mass-crash",
-            Scenario::Partition => "partition",
-            Scenario::Chaos => "chaos",
-            Scenario::GrayFailure => "gray-failure",
-            Scenario::Overload => "overload",
-            Scenario::Recovery => "recovery",
-            Scenario::OldDisk => "old-disk",
-            Scenario::DamagedCopy => "damaged-copy",
-            Scenario::FailingLogs => "failing-logs",
-            Scenario::Pauses => "pauses",
-            Scenario::Ephemeral => "ephemeral",
-            Scenario::DamagedFiles => "damaged-files",
-            Scenario::SlowLinks => "slow-links",
-            Scenario::Watchers => "watchers",
-            Scenario::Region => "region",
-            Scenario::Runs => "runs",
-            Scenario::LargeRun => "large-run",
-            Scenario::Event => "event",
-            Scenario::MassStart => "mass-start",
-            Scenario::MassJoin => "mass-join",
-            Scenario::MassPublish => "mass-publish",
-            Scenario::Halves => "halves",
-            Scenario::Nat => "nat",
-        }
-    }
-
-    /// Returns the metric whose samples end the load, if no duration is given.
-    fn measured_metric(self) -> Option<LatencyMetric> {
-        match self {
-            Scenario::Membership => Some(LatencyMetric::EventApplied),
-            Scenario::Crash | Scenario::DeafHost => Some(LatencyMetric::RemovedFromDns),
-            Scenario::Join => Some(LatencyMetric::VisibleToAll),
-            Scenario::LeaderCrash => Some(LatencyMetric::VoterAnsweredAfterLeaderCrash),
-            Scenario::Publish => Some(LatencyMetric::ConfigPropagated),
-            _ => None,
-        }
-    }
-
-    /// Returns the number of nodes if none is given.
-    pub fn nodes(self, seed: u64) -> u32 {
-        match self {
-            Scenario::Chaos => chaos::nodes(seed),
-            Scenario::DamagedFiles | Scenario::SlowLinks | Scenario::Ephemeral => SimRunOptions::MIN_NODES,
-            Scenario::Runs => 24,
-            Scenario::Pauses => 10,
-            Scenario::DamagedCopy | Scenario::FailingLogs => 14,
-            Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
-            Scenario::Overload => overload::nodes(seed),
-            _ => 48,
-        }
-    }
-}
 
 /// The options that determine a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -372,6 +240,9 @@ fn run_seed(
         Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
         Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
         Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
+        Scenario::Sites | Scenario::Voyage => {
+            ChaosSetup { settings: sites::settings(options.scenario), profile, voters: SimRunOptions::VOTERS }
+        }
         Scenario::Pauses => ChaosSetup { settings: Settings::default(), profile, voters: pauses::VOTERS },
         Scenario::GrayFailure => ChaosSetup { settings: Settings::default(), profile, voters: gray_failure::VOTERS },
         _ => ChaosSetup { settings: Settings::default(), profile, voters: SimRunOptions::VOTERS },
@@ -446,6 +317,8 @@ impl ScenarioRun<'_> {
             Scenario::MassPublish => self.run_mass_publish(),
             Scenario::Halves => self.run_halves(),
             Scenario::Nat => self.run_nat(),
+            Scenario::Sites => self.run_sites(),
+            Scenario::Voyage => self.run_voyage(),
         };
         self.world.set_measuring(false);
         self.load_time = self.world.now().since(begin);
@@ -477,9 +350,8 @@ impl ScenarioRun<'_> {
         )
     }
 
-    /// Bootstraps the cluster with its first voter, and starts the other nodes within a second. A large cluster is
-    /// prebuilt instead.
-    fn form_cluster(&mut self) -> Result<(), Violation> {
+    /// Adds the voters, the DNS servers and the hosts.
+    fn add_nodes(&mut self) {
         let subscribers = self.options.subscribers();
         for number in 1..=self.options.nodes {
             let (name, kind) = match number.checked_sub(self.voters) {
@@ -495,6 +367,15 @@ impl ScenarioRun<'_> {
                 }
             };
             self.world.add(node_name(&name), kind, Vec::new());
+        }
+    }
+
+    /// Bootstraps the cluster with its first voter, and starts the other nodes within a second. A large cluster is
+    /// prebuilt instead.
+    fn form_cluster(&mut self) -> Result<(), Violation> {
+        match self.options.scenario {
+            Scenario::Sites | Scenario::Voyage => self.add_sites(),
+            _ => self.add_nodes(),
         }
         if self.world.nodes().len() > SimRunOptions::MAX_JOINING as usize {
             return self.start_prebuilt_cluster();

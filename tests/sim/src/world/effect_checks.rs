@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::context::Report;
-use hivemind_core::ids::Position;
+use hivemind_core::ids::{NodeName, Position};
 use hivemind_core::machine::{Effect, Phase};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::time::Timestamp;
@@ -14,7 +14,7 @@ use hivemind_core::view::{View, ViewChanges};
 use hivemind_core::wire::event::{Event, LeaveReason, LogEvent, VotingStatus};
 
 use super::World;
-use crate::checkers::{CheckContext, Invariant, Violation};
+use crate::checkers::{CheckContext, Invariant, STABLE_PERIOD, Violation, check_local_hosts};
 use crate::convergence::Goal;
 use crate::incidents::Incident;
 use crate::latency_samples::LatencyMetric;
@@ -165,6 +165,11 @@ impl World {
         checkers.views.view_changed(at, &checkers.history, &view, changed)?;
         if self.nodes[slot.index()].kind == NodeKind::Subscriber {
             let keys = self.nodes[slot.index()].keys.clone();
+            if let Some(before) = self.nodes[slot.index()].view() {
+                let host = |name: &NodeName| &self.nodes[self.slots_by_name[name].index()];
+                let is_healthy = |name: &NodeName| host(name).process.is_some() && self.now.since(host(name).stable_since) >= STABLE_PERIOD;
+                check_local_hosts(at, before, &view, changed, is_healthy)?;
+            }
             checkers.down_hosts.view_changed(at, &view, changed)?;
             checkers.config_versions.view_changed(at, &view, changed, keys.as_ref())?;
         }
@@ -227,7 +232,10 @@ impl World {
 
     fn zone_changed(&mut self, slot: Slot, zone: &Zone) -> Result<(), Violation> {
         self.trace.add_word(u64::from(zone.serial()) << 32 | zone.names() as u64);
-        self.checkers.dns_answers.zone_changed(context!(self, slot), zone)?;
+        let Some(view) = self.nodes[slot.index()].view() else {
+            return Err(self.context(slot).violation(Invariant::Sound, "there is a DNS zone before there is a view"));
+        };
+        self.checkers.dns_answers.zone_changed(context!(self, slot), view, zone)?;
         self.convergence.zone_changed(slot, zone, self.now);
         let process = self.nodes[slot.index()].process.as_mut().expect("a halted node has no desired state");
         process.zone = Some(zone.clone());

@@ -26,6 +26,7 @@ mod record_files;
 mod recovery;
 mod region_copies;
 mod region_requests;
+mod sites;
 mod slow_links;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -354,17 +355,6 @@ impl World {
     /// Changes the limits of all nodes.
     pub fn set_transport_limits(&mut self, limits: crate::dialer::TransportLimits) {
         self.network.set_limits(limits);
-    }
-
-    /// Puts a node behind NAT, before its first start.
-    pub fn put_behind_nat(&mut self, slot: Slot) {
-        self.nodes[slot.index()].is_behind_nat = true;
-        self.network.routers.add(slot);
-    }
-
-    /// Restarts the routers of all nodes behind NAT.
-    pub fn forget_nat_mappings(&mut self) {
-        self.network.routers.forget_mappings();
     }
 
     /// Makes a node join through the given nodes instead of all voters.

@@ -269,6 +269,11 @@ fn an_ephemeral_host_that_is_forgotten_early_or_inherits_a_run_is_found() {
 }
 
 #[test]
+fn a_site_that_hides_its_own_hosts_when_its_link_returns_is_found() {
+    assert_found_in(Scenario::Sites, InjectedBug::CutOffSiteHidesItself, &[Invariant::S17]);
+}
+
+#[test]
 fn a_leader_with_a_hung_disk_is_found() {
     assert_found_in(Scenario::GrayFailure, InjectedBug::StuckDiskLeads, &[Invariant::L3]);
 }

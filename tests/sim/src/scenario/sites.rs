@@ -1,0 +1,165 @@
+//! The scenarios `sites` and `voyage`: data centres and ships lose their links, and work by themselves meanwhile.
+
+use std::time::Duration;
+
+use hivemind_core::settings::Settings;
+use hivemind_core::wire::site::SiteName;
+
+use super::{Scenario, ScenarioRun, node_name};
+use crate::bandwidth::SlowLink;
+use crate::checkers::{Invariant, Violation};
+use crate::clients::Clients;
+use crate::latency_samples::LatencyMetric;
+use crate::network::Slot;
+use crate::node::NodeKind;
+use crate::roles;
+use crate::world::World;
+
+/// Two of these are 80 ms apart.
+const DATA_CENTRE_LINK: SlowLink = SlowLink { kbit_per_second: 1_000_000, delay: Duration::from_millis(20), loss_ppm: 0 };
+const SHIP_LINK: SlowLink = SlowLink { kbit_per_second: 512, delay: Duration::from_millis(280), loss_ppm: 20_000 };
+/// One ship in this many has a DNS server, which holds the whole cluster in memory.
+const SHIPS_PER_SERVER: u32 = 50;
+const DEFAULT_ROUNDS: u32 = 3;
+/// After this time, a ship counts as cut off, and has compared its configs with the shore.
+const ROUND: Duration = Duration::from_secs(130);
+/// A site follows a change of its own hosts within this time. Most crashes take a fifth of it.
+const LOCAL_LIMIT: Duration = Duration::from_secs(20);
+const DEFAULT_VOYAGE: Duration = Duration::from_hours(1);
+/// The number of changes aboard during a voyage: one a day, if it takes 30 days.
+const LEGS: u32 = 30;
+
+/// A data centre has several neighborhoods. During a voyage, the events that the ship lacks are dropped, and idle timers are slower.
+pub(super) fn settings(scenario: Scenario) -> Settings {
+    let mut settings = Settings::default();
+    settings.control.neighborhoods.max_members = 8;
+    settings.control.neighborhoods.min_members = 2;
+    if scenario == Scenario::Voyage {
+        settings.control.compact_after_events = 20;
+        settings.raft.tick *= 4;
+        settings.membership.probe_period *= 4;
+        settings.membership.gossip_period *= 10;
+    }
+    settings
+}
+
+/// A site with a DNS server.
+#[derive(Clone)]
+struct ServedSite {
+    server: Slot,
+    hosts: Vec<Slot>,
+}
+
+impl ScenarioRun<'_> {
+    /// Adds the voters, 3 to 20 data centres of ten nodes, and ships of two nodes. So 2,203 nodes have 20 data centres and 1,000 ships.
+    /// A cluster that is too small for that has one small data centre.
+    pub(super) fn add_sites(&mut self) {
+        let nodes = self.options.nodes;
+        let (centres, size) = if nodes < 35 { (1, 3) } else { ((nodes / 100).clamp(3, 20), 10) };
+        for index in 0..nodes {
+            let place = index.saturating_sub(self.voters);
+            let aboard = place.checked_sub(centres * size);
+            let (site, is_server) = match aboard {
+                _ if index < self.voters => (format!("dc{}", index % centres), false),
+                None => (format!("dc{}", place / size), place.is_multiple_of(size)),
+                Some(place) => (format!("ship{}", place / 2), place.is_multiple_of(2 * SHIPS_PER_SERVER)),
+            };
+            let slot = if index < self.voters {
+                self.world.add(node_name(&format!("voter{}", index + 1)), NodeKind::Voter, Vec::new())
+            } else if is_server {
+                self.world.add(node_name(&format!("dns-{site}")), NodeKind::Subscriber, Vec::new())
+            } else {
+                self.add_host()
+            };
+            let link = if aboard.is_some() { SHIP_LINK } else { DATA_CENTRE_LINK };
+            self.world.put_in_site(slot, &SiteName::new(&site).expect("the names made in this program are valid"), link);
+            if aboard.is_some() {
+                self.world.put_behind_nat(slot);
+            }
+        }
+    }
+
+    pub(super) fn run_sites(&mut self) -> Result<(), Violation> {
+        // A measurement would wait for the nodes that are cut off.
+        self.world.set_measuring(false);
+        let begin = self.world.now();
+        let mut ships = self.slots(|node| node.is_behind_nat);
+        ships.dedup_by_key(|slot| self.world.node(*slot).site.clone());
+        let served = [false, true].map(|is_behind_nat| self.served_sites(is_behind_nat));
+        let mut rounds = 0;
+        while !self.has_enough_rounds(begin, rounds, DEFAULT_ROUNDS) {
+            rounds += 1;
+            for &ship in &ships {
+                self.world.cut_site_of(ship, self.rng.below(3) == 0);
+            }
+            let chosen: Vec<ServedSite> = served.iter().flat_map(|sites| self.rng.sample(sites, 1)).collect();
+            for site in &chosen {
+                self.world.cut_site_of(site.server, true);
+                self.change_while_cut_off(site, rounds)?;
+            }
+            self.run_for(ROUND)?;
+            chosen.iter().for_each(|site| self.world.cut_site_of(site.server, false));
+            self.chaos.clients = Some(Clients::with_permitted_commands(self.rng.fork()));
+            self.run_for(Duration::from_secs(5))?;
+            self.chaos.clients = None;
+            self.run_for(LOCAL_LIMIT)?;
+        }
+        ships.iter().for_each(|ship| self.world.cut_site_of(*ship, false));
+        self.run_for(ROUND)
+    }
+
+    pub(super) fn run_voyage(&mut self) -> Result<(), Violation> {
+        self.world.set_measuring(false);
+        let ship = self.served_sites(true).remove(0);
+        let ashore = self.served_sites(false)[0].hosts[0];
+        let id = self.world.node(ship.server).id();
+        self.world.cut_site_of(ship.server, true);
+        for leg in 1..=LEGS {
+            self.change_while_cut_off(&ship, leg)?;
+            self.world.publish(ashore, roles::host_sections(ashore.0, leg))?;
+            self.world.renew_own_addresses(ashore)?;
+            self.run_for(self.options.duration.unwrap_or(DEFAULT_VOYAGE) / LEGS)?;
+        }
+        self.world.cut_site_of(ship.server, false);
+        self.wait_until_healthy()?;
+        self.expect_at(ship.server, "keep its id", |world| world.node(ship.server).id() == id)
+    }
+
+    fn served_sites(&self, is_behind_nat: bool) -> Vec<ServedSite> {
+        let servers = self.slots(|node| node.kind == NodeKind::Subscriber && node.is_behind_nat == is_behind_nat);
+        let hosts = |server: Slot| self.slots(|node| node.kind == NodeKind::Host && node.site == self.world.node(server).site);
+        servers.into_iter().map(|server| ServedSite { server, hosts: hosts(server) }).filter(|site| !site.hosts.is_empty()).collect()
+    }
+
+    /// A host crashes, and returns with a new config. Every other time, the whole site restarts with it. Its DNS server must follow.
+    fn change_while_cut_off(&mut self, site: &ServedSite, round: u32) -> Result<(), Violation> {
+        let host = self.rng.sample(&site.hosts, 1)[0];
+        let name = self.world.node(host).name.clone();
+        let resolves = |world: &World| {
+            let zone = world.node(site.server).process.as_ref().and_then(|process| process.zone.as_ref());
+            zone.is_some_and(|zone| roles::resolves(zone, &name))
+        };
+        let crashed_at = self.world.now();
+        self.world.kill(host);
+        self.expect_at(site.server, "leave a crashed host out", |world| !resolves(world))?;
+        self.world.add_sample(LatencyMetric::RemovedFromDns, self.world.now().since(crashed_at));
+        let all = || site.hosts.iter().copied().chain([site.server]);
+        if round.is_multiple_of(2) {
+            all().for_each(|slot| self.world.kill(slot));
+        }
+        all().try_for_each(|slot| self.world.start(slot))?;
+        self.world.publish(host, roles::host_sections(host.0, round))?;
+        let has_latest = |world: &World| {
+            let active = world.node(site.server).process.as_ref()?.directory.as_ref()?.get(&name)?;
+            Some(active.seq == world.node(host).process.as_ref()?.machine.status().own_seq)
+        };
+        self.expect_at(site.server, "serve the new config of a host", |world| resolves(world) && has_latest(world) == Some(true))
+    }
+
+    fn expect_at(&mut self, server: Slot, action: &str, is_met: impl Fn(&World) -> bool) -> Result<(), Violation> {
+        if self.wait_until(LOCAL_LIMIT, is_met)? {
+            return Ok(());
+        }
+        Err(self.world.context(server).violation(Invariant::L1, format!("its site was cut off, and it did not {action}")))
+    }
+}
