@@ -10,7 +10,7 @@ use crate::{HttpSection, Section, SectionError};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HttpRoutes {
-    /// The routes.
+    /// The routes with the options that 0.1.1 has.
     #[serde(flatten)]
     pub section: HttpSection,
     /// The positions of the routes whose requests go to the [nearest](crate::catalog::nearest) instances.
