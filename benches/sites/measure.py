@@ -134,7 +134,7 @@ def queue(cluster: Cluster, options: Options) -> Figures:
     batches = [events[start : start + BATCH] for start in range(0, len(events), BATCH)]
     with ship.cut_off():
         for number, batch in enumerate(batches):
-            host.api("streams/readings/records?queue=true", {"records": [{"subject": host.name, "text": text} for text in batch]})
+            host.api("host/queue/readings", {"records": [{"subject": host.name, "text": text} for text in batch]})
             if number == len(batches) // 2:
                 host.kill()
                 host.start()

@@ -78,7 +78,9 @@ fn log_if_alone(view: &View) {
     let others = view.cluster_state.hosts().filter(|host| host.node != view.node).filter_map(|host| host.site());
     let Some(others) = UnknownSite::among(site, others) else { return };
     if others.seems_misspelt() {
-        tracing::warn!("this is the only host of the site {site}; {others}. To correct it, change `site`, and restart the daemon");
+        tracing::warn!(
+            "this is the only host of the site {site}; {others}. To correct it, change the setting site, and restart the daemon"
+        );
     } else {
         tracing::info!("this is the first host of the site {site}; {others}");
     }
