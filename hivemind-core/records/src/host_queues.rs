@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{NewRecord, StreamName, Subject};
 
-/// The maximum number of hosts. Beyond it, the one that was silent for the longest time is forgotten.
+/// The maximum number of hosts. Beyond it, the host that was silent for the longest time is forgotten.
 const MAX_HOSTS: usize = 20_000;
 /// The maximum number of ranges of one host. It repeats only its last batches, which are in the newest range.
 const MAX_RANGES: usize = 64;
@@ -26,7 +26,7 @@ const MAX_RANGES: usize = 64;
 pub struct QueuedEvent {
     /// What it is about.
     pub subject: Subject,
-    /// The content.
+    /// The content, up to 512 KiB.
     pub body: Bytes,
     /// When it was queued, by the clock of its host.
     pub time: Timestamp,
@@ -49,7 +49,7 @@ impl QueuedEvent {
 pub struct QueuedBatch {
     /// The host that sends them.
     pub host: NodeName,
-    /// The log.
+    /// The log that gets the events.
     pub stream: StreamName,
     /// The name of the caller.
     pub author: Arc<str>,
@@ -72,9 +72,9 @@ impl QueuedBatch {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct QueueLength {
-    /// Those that wait for their regions.
+    /// Events that wait for their regions.
     pub waiting: u64,
-    /// Those that were refused or are damaged.
+    /// Events that were refused or are damaged.
     pub set_aside: u64,
 }
 
@@ -99,7 +99,7 @@ pub struct QueueReport {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct HostQueue {
-    /// The ids that were written. No two ranges touch, and the one that has grown last is at the end.
+    /// The ids that were written. No two ranges touch, and the range that has grown last is at the end.
     written: Vec<Range<u128>>,
     length: QueueLength,
     heard: Timestamp,

@@ -95,7 +95,7 @@ pub enum Disposal<'a> {
     Retry,
     /// Queue them again, with the name and the rights of this client.
     Adopt(&'a RegionClient),
-    /// Delete them.
+    /// Delete them from the disk.
     Drop,
 }
 
