@@ -135,7 +135,7 @@ def cell(values: list[float]) -> str:
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
 parser.add_argument("--nodes", type=int, default=200, help="size of each cluster")
-parser.add_argument("--samples", type=int, default=9, help="joins, events and crashes")
+parser.add_argument("--samples", type=int, default=9, help="joins, events and crashes; 0 also leaves out the simulator")
 parser.add_argument("--settle", type=int, default=90, help="seconds before a cluster counts as idle")
 parser.add_argument("--idle", type=int, default=120, help="seconds for which its cost is measured")
 parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS), help="which ones")
@@ -147,7 +147,8 @@ for title in arguments.systems:
     with SYSTEMS[title]() as cluster:
         columns[title] = measure(cluster, arguments)
     print(title, {row: cell(values) for row, values in columns[title].items()}, file=sys.stderr)
-columns["hivemind, simulated"] = simulate(arguments.nodes)
+if arguments.samples:
+    columns["hivemind, simulated"] = simulate(arguments.nodes)
 print("| what |", " | ".join(columns), "|\n" + "|---" * (1 + len(columns)) + "|")
 for title in sorted({row for column in columns.values() for row in column}):
     print(f"| {title} |", " | ".join(cell(column[title]) for column in columns.values()), "|")

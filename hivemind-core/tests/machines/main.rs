@@ -42,6 +42,7 @@ mod repeated_writes;
 mod restart_announcement;
 mod script_output;
 mod scripts;
+mod ship_watches;
 mod ships;
 mod sites;
 mod timing;
