@@ -19,8 +19,6 @@ pub(crate) struct HostEntry {
     pub(crate) seq: Seq,
     pub(crate) readiness: Readiness,
     pub(crate) distance: Distance,
-    /// Whether it has addresses, but the clients of this server get none of them.
-    pub(super) is_left_out: bool,
     /// Whether an instance that clients should get needs the addresses of the host, which has none.
     needs_address: bool,
     /// The sections share their bytes with the config.
@@ -54,7 +52,6 @@ impl HostEntry {
         let (service, services) = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, Ok).unzip();
         let mut services: HostServices = services.unwrap_or_default();
         services.add_from_registry(context.registered);
-        let is_left_out = !addresses.is_empty() && !addresses.iter().any(|address| context.placement.serves(*address));
         let mut catalog = CatalogHost::new(published.name.clone(), addresses, services);
         catalog.placement = context.placement;
         let needs_address = catalog.lacks_address();
@@ -76,7 +73,6 @@ impl HostEntry {
                 seq,
                 readiness,
                 distance: catalog.placement.distance,
-                is_left_out,
                 needs_address,
                 host,
                 service,

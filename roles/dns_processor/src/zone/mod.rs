@@ -166,11 +166,6 @@ impl Zone {
         self.without_address.values()
     }
 
-    /// Whether a host has addresses, but clients get none: they are private ones of another ship, or this site cannot reach it.
-    pub fn leaves_out(&self, host: &NodeName) -> bool {
-        self.host_named(host).is_some_and(|host| host.is_left_out)
-    }
-
     /// The ids of all hosts and name servers in the zone.
     pub(crate) fn members(&self) -> impl Iterator<Item = NodeId> {
         self.hosts.keys().chain(self.servers.keys()).copied()
