@@ -76,6 +76,11 @@ impl Region {
         self.0.session_count()
     }
 
+    /// The last report of each host that has queued events.
+    pub fn queue_reports(&self) -> Vec<hivemind_records::later::QueueReport> {
+        self.0.queue_reports()
+    }
+
     /// See [`RegionState::streams`].
     pub fn streams(&self) -> impl Iterator<Item = StreamStatus> {
         self.0.streams()
