@@ -5,6 +5,7 @@ use std::time::Duration;
 use imbl::OrdMap;
 
 use crate::ids::{NodeId, PublicKey};
+use crate::settings::Settings;
 use crate::time::Time;
 
 /// The maximum number of links to remember.
@@ -15,6 +16,11 @@ const PROGRESS_LIFETIME: Duration = Duration::from_millis(500);
 const MAX_EXTENSION: Duration = Duration::from_secs(120);
 /// A body above this size, in bytes, would delay the small messages of a slow link.
 pub(crate) const LARGE_BODY: usize = 8 << 10;
+
+/// The time between two keepalives of a ship: 25 s by default. Many NATs forget a mapping after 30 s.
+pub(crate) fn ship_keepalive_interval(settings: &Settings) -> Duration {
+    settings.membership.keepalive_interval * 5
+}
 
 /// The way to one member. Without a report, it is fast and idle.
 #[derive(Clone, Copy, Debug, Default)]

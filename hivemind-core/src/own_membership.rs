@@ -60,13 +60,12 @@ impl OwnMembership<'_> {
         self.phase == Phase::Member && self.is_degraded
     }
 
-    /// The addresses that the cluster may know. A host of a ship tells them only once it is a member on that ship. Until then, other nodes,
+    /// The addresses that the cluster may know. A host of a ship tells them only once it is a member on a ship. Until then, other nodes,
     /// and all of an older version, would take them for addresses that they can reach.
     pub(crate) fn declared_addresses(&self, ctx: &Context<'_>) -> &[SocketAddr] {
-        let Some(location) = ctx.settings.location().filter(|location| location.is_behind_nat) else { return &self.profile.addresses };
-        let member = self.cluster_state.filter(|state| state.has_feature(SITES)).and_then(|state| state.member(ctx.node));
-        let is_known = member.is_some_and(|member| member.is_aboard() && member.site() == Some(location.site.as_str()));
-        if is_known { &self.profile.addresses } else { &[] }
+        let is_aboard = ctx.settings.location().is_some_and(|location| location.is_behind_nat);
+        let is_known = self.cluster_state.is_some_and(|state| state.has_feature(SITES) && state.is_aboard(ctx.node));
+        if is_aboard && !is_known { &[] } else { &self.profile.addresses }
     }
 
     /// Whether a cluster state belongs to the generation that this node follows.

@@ -100,6 +100,7 @@ impl Configs {
         let jitter = ctx.rng.duration_below(pause);
         ctx.set_timer(pause / 2 + jitter, Timer::Compare { round });
         self.expire_requests(cluster, ctx);
+        self.ship_sync.ping_peer(ctx);
         self.anti_entropy.queued.extend(self.ship_sync.due_peer(&self.subscribers, &mut self.responses, cluster.state, ctx));
         if !self.initial_sync.is_complete() {
             self.continue_initial_sync(cluster, ctx);

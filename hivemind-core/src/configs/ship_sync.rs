@@ -12,7 +12,8 @@ use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::message::{ConfigsMessage, Message};
+use crate::links::ship_keepalive_interval;
+use crate::message::{ConfigsMessage, MembershipMessage, Message};
 use crate::time::Time;
 use crate::wire::host_config::HeldConfig;
 
@@ -27,6 +28,7 @@ pub(super) struct ShipSync {
     pub(super) peer: Option<NodeId>,
     /// When the last comparison with it was due, and the home voter at that time.
     compared: Option<(Time, Option<NodeId>)>,
+    pinged_at: Time,
     /// Ashore: the subscribers on ships that compare with this node, and when they last did.
     followers: BTreeMap<NodeId, Time>,
 }
@@ -56,6 +58,15 @@ impl ShipSync {
         let peers = subscribers.peers_ashore(ctx.node, state);
         self.peer = home.into_iter().chain(working).find(|node| peers.contains(node)).or_else(|| ctx.rng.sample(&peers, 1).pop());
         self.peer
+    }
+
+    /// Keeps the NAT open for a peer that is not the home voter.
+    pub(super) fn ping_peer(&mut self, ctx: &mut Context<'_>) {
+        let Some(peer) = self.peer.filter(|peer| ctx.timers.links.home_voter != Some(*peer)) else { return };
+        if ctx.now.time.since(self.pinged_at) >= ship_keepalive_interval(ctx.settings) {
+            self.pinged_at = ctx.now.time;
+            ctx.send(peer, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+        }
     }
 
     pub(super) fn record_comparison(&mut self, sender: NodeId, state: &ClusterState, ctx: &Context<'_>) {

@@ -6,6 +6,7 @@ use crate::context::Context;
 use crate::ids::NodeId;
 use crate::wire::command::{AllowedProposers, Proposal, Refusal};
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::feature::SITES;
 use crate::wire::site::Location;
 
 /// Why the leader refuses a proposal, if it does.
@@ -49,7 +50,14 @@ fn hold_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<
     if !matches!(command, ControlOperation::HoldFeature { .. } | ControlOperation::EnableFeature { .. }) {
         return None;
     }
-    group.state_after_log(ctx.keys)?.cluster_state.hold_conflict(command)
+    let state = &group.state_after_log(ctx.keys)?.cluster_state;
+    // A new member withdraws its site at once if the feature is off. It gets the right neighborhood only when it declares the site again.
+    let enables_sites =
+        matches!(command, ControlOperation::EnableFeature { feature } if feature.as_str() == SITES) && !state.has_feature(SITES);
+    if enables_sites && state.members().values().any(|member| member.site().is_some()) {
+        return Some(Refusal::Busy);
+    }
+    state.hold_conflict(command)
 }
 
 /// Refuses joins, enrollments and updates of members that would be refused when applied. Any node can send them, and they must not

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
+use imbl::{OrdMap, OrdSet};
 
 use crate::configs::{ClusterContext, Configs};
 use crate::ids::NodeId;
@@ -21,6 +21,7 @@ pub(super) struct ViewBuilder {
     registered: OrdMap<NodeId, Bytes>,
     nearest_sites: Arc<[Option<SiteName>]>,
     home_voters: OrdMap<NodeId, NodeId>,
+    overdue_restarts: OrdSet<NodeId>,
     current: Option<Arc<View>>,
 }
 
@@ -54,6 +55,13 @@ impl ViewBuilder {
         self.home_voters = voters;
     }
 
+    pub(super) fn set_overdue_restarts(&mut self, members: OrdSet<NodeId>) {
+        if self.overdue_restarts != members {
+            let former = std::mem::replace(&mut self.overdue_restarts, members.clone());
+            self.changed.reachability.extend(former.symmetric_difference(members));
+        }
+    }
+
     /// Replaces the current view. Returns the new one, and what has changed.
     pub(super) fn build(
         &mut self,
@@ -81,6 +89,7 @@ impl ViewBuilder {
         view.set_last_configs(last_configs);
         view.set_nearest_sites(Arc::clone(&self.nearest_sites));
         view.set_home_voters(self.home_voters.clone());
+        view.set_overdue_restarts(self.overdue_restarts.clone());
         corrupt_view(settings, &mut view, &mut changed);
         let view = Arc::new(view);
         self.current = Some(Arc::clone(&view));

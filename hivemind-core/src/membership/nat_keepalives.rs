@@ -16,6 +16,8 @@ use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::NodeId;
 use crate::time::Time;
+use crate::wire::feature::SITES;
+use crate::wire::member_info::MemberInfo;
 
 /// Both ends of the keepalives. On most nodes it is empty.
 #[derive(Debug, Default)]
@@ -34,7 +36,7 @@ impl NatKeepalives {
     /// Determines the nodes to which the member `own` stays connected. Returns the new ones.
     pub(super) fn update_recipients(&mut self, own: NodeId, state: &ClusterState) -> Vec<NodeId> {
         let former = std::mem::take(&mut self.recipients);
-        if let Some(member) = state.member(own).filter(|member| member.is_behind_nat() && !member.is_aboard()) {
+        if let Some(member) = state.member(own).filter(|member| has_keepalives(member, state)) {
             let neighbors = state.neighborhood_of(own).into_iter().flat_map(|(_, neighborhood)| &neighborhood.members);
             let subscribers = member.roles.iter().flat_map(|role| &role.publishes).flat_map(|kind| state.listed_subscribers(kind));
             let all = state.raft_members().keys().chain(neighbors).copied().chain(subscribers);
@@ -53,7 +55,7 @@ impl NatKeepalives {
     pub(super) fn silent_members(&mut self, state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
         let (former, now) = (std::mem::take(&mut self.last_frames), ctx.now.time);
         if state.is_voter(ctx.node) {
-            let behind_nat = state.members().values().filter(|member| member.is_behind_nat() && !member.is_aboard());
+            let behind_nat = state.members().values().filter(|member| has_keepalives(member, state));
             self.last_frames = behind_nat.map(|member| (member.node, former.get(&member.node).copied().unwrap_or(now))).collect();
         }
         let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
@@ -63,4 +65,8 @@ impl NatKeepalives {
             .map(|(&node, _)| node)
             .collect()
     }
+}
+
+fn has_keepalives(member: &MemberInfo, state: &ClusterState) -> bool {
+    member.is_behind_nat() && !(member.is_aboard() && state.has_feature(SITES))
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use imbl::OrdMap;
 
 use super::message::SiteMessage;
-use super::uplink::keepalive_interval;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId};
+use crate::links::ship_keepalive_interval;
 use crate::message::{EventsMessage, Message};
 use crate::settings::Settings;
 use crate::time::Time;
@@ -42,7 +42,7 @@ pub(super) struct Contacts {
 
 /// A host of a ship is cut off if its keepalive is 90 s late, by default.
 fn ship_patience(settings: &Settings) -> Duration {
-    keepalive_interval(settings) + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
+    ship_keepalive_interval(settings) + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
 }
 
 /// Any other neighborhood with a site is cut off after three missing keepalives, one review, and the time for which each host may pause.
@@ -143,7 +143,7 @@ impl Contacts {
     /// Tells the ships of this voter that there are new events. In a busy cluster they get many at once, which takes fewer bytes.
     fn announce_events(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        let interval = keepalive_interval(ctx.settings);
+        let interval = ship_keepalive_interval(ctx.settings);
         let is_used_up = self.burst_restored_at.since(now) > interval * ANNOUNCEMENT_BURST;
         if self.home_voters.is_empty() || self.announced == state.position().index || is_used_up {
             return;

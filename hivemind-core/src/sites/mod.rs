@@ -19,7 +19,6 @@ use imbl::{OrdMap, OrdSet};
 use self::contacts::Contacts;
 pub(crate) use self::message::SiteMessage;
 use self::uplink::Uplink;
-pub(crate) use self::uplink::keepalive_interval;
 use self::watch::{Situation, Watch};
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason};
@@ -58,13 +57,16 @@ impl Sites {
         } else {
             self.uplink = Uplink::default();
         }
-        if own.is_subscriber() && state.is_full() {
+        // The leader of a region within one site ends the sessions of the hosts that fail there.
+        if state.is_full() && (own.is_subscriber() || (own.site().is_some() && own.needs_all_members())) {
             // The leader never hears of a failure on a ship.
             let is_recent = |at: Time| ctx.now.time.since(at) < ctx.settings.control.voter_degraded_after;
             let situation = Situation {
                 misses_leader: own.is_aboard() || !leader.heard_at.is_some_and(is_recent),
                 is_degraded: leader.is_degraded,
-                is_uplink_down: self.uplink.failed_voters() > 0,
+                is_uplink_down: own.is_subscriber() && self.uplink.failed_voters() > 0,
+                // Behind NAT, a firewall may admit only the connections to voters and subscribers. Silence then says nothing.
+                watches_other_sites: own.is_subscriber() && !own.is_behind_nat(),
             };
             self.watch.tick(situation, state, ctx);
         } else {
@@ -146,4 +148,11 @@ impl Sites {
     pub(crate) fn nearest_sites(&self, state: &ClusterState) -> Arc<[Option<SiteName>]> {
         self.home_voter().map_or_else(|| self.watch.nearest_sites(), |voter| Arc::from([watch::site_name(voter, state)]))
     }
+}
+
+/// The members of this node's site whose announced restart should have ended. While the site is cut off, no event says whether it has.
+pub(crate) fn overdue_restarts(state: &ClusterState, ctx: &Context<'_>) -> OrdSet<NodeId> {
+    let Some(site) = state.site_of(ctx.node).filter(|_| state.is_full()) else { return OrdSet::new() };
+    let overdue = state.restarting().keys().filter(|node| state.restarting_until(**node).is_some_and(|until| until <= ctx.now.wall));
+    overdue.copied().filter(|node| state.site_of(*node) == Some(site)).collect()
 }

@@ -39,7 +39,7 @@ struct Contact {
 
 #[derive(Debug)]
 pub(super) struct Poll {
-    question: Question,
+    pub(super) question: Question,
     contacts: BTreeMap<NodeId, Contact>,
     next_at: Time,
     /// Since when no contact has answered.
@@ -96,7 +96,11 @@ impl Poll {
         }
         self.next_at = now + INTERVAL;
         let had_room = self.renew_contacts(candidates, room, ctx);
-        if !had_room || ctx.is_late() || self.contacts.keys().any(|node| ctx.link(*node).is_busy(now)) {
+        // If so many sites are silent at once, the own link has failed. Many silent hosts say nothing about the rest of a neighborhood.
+        if (!had_room && self.question == Question::Verdicts)
+            || ctx.is_late()
+            || self.contacts.keys().any(|node| ctx.link(*node).is_busy(now))
+        {
             // The silence proves nothing.
             self.unanswered_since = self.unanswered_since.map(|since| now.min(since + ctx.settings.control.leader_heartbeat_interval));
         } else if self.unanswered_since.is_some_and(|since| now.since(since) >= self.patience(ctx)) {

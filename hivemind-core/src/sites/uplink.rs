@@ -8,19 +8,14 @@ use super::message::SiteMessage;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::NodeId;
+use crate::links::ship_keepalive_interval;
 use crate::rendezvous_hash::rank;
-use crate::settings::Settings;
 use crate::time::Time;
 
 /// A keepalive without an answer is repeated after this time and a round trip.
 const RETRY: Duration = Duration::from_millis(1_500);
 /// The number of keepalives after which the next voter is tried.
 const ATTEMPTS: usize = 3;
-
-/// The time between two keepalives: 25 s by default. Many NATs forget a mapping after 30 s.
-pub(crate) fn keepalive_interval(settings: &Settings) -> Duration {
-    settings.membership.keepalive_interval * 5
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Uplink {
@@ -30,6 +25,8 @@ pub(super) struct Uplink {
     is_connected: bool,
     /// The number of keepalives since the last answer.
     unanswered: usize,
+    /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off from the others.
+    leaderless: usize,
     /// When the last keepalive was sent. `None`: the next one is due at once.
     sent_at: Option<Time>,
 }
@@ -50,7 +47,7 @@ impl Uplink {
         let link = self.target.map(|voter| ctx.link(voter)).unwrap_or_default();
         let pause = match self.unanswered {
             0 if is_degraded => ctx.settings.membership.keepalive_interval,
-            0 => keepalive_interval(ctx.settings),
+            0 => ship_keepalive_interval(ctx.settings),
             _ => RETRY + link.round_trip,
         };
         let is_voter = self.target.is_some_and(|voter| state.is_voter(voter));
@@ -59,7 +56,9 @@ impl Uplink {
         }
         // A transfer can fill the queue of the link, which then drops keepalives.
         let is_excused = self.is_connected && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
-        if !is_voter || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS)) {
+        self.leaderless = if is_degraded && self.is_connected { self.leaderless + 1 } else { 0 };
+        let is_useless = !is_voter || (self.leaderless > ATTEMPTS && state.voters().count() > 1);
+        if is_useless || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS)) {
             self.target = self.next_voter(state, ctx.node);
             self.is_connected = false;
         }

@@ -16,8 +16,8 @@ use crate::message::FailureReport;
 use crate::time::Time;
 use crate::wire::site::SiteName;
 
-/// The maximum number of contacts that have not answered. The transport has 32 dials at a time, and other subsystems need some.
-const MAX_WAITING: usize = 24;
+/// No contact is added while this many with the same question have not answered. The transport has 32 dials at a time.
+const MAX_WAITING: usize = 14;
 
 /// What this node knows about its contact with the voters.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +28,7 @@ pub(super) struct Situation {
     pub(super) is_degraded: bool,
     /// This node is on a ship, and a voter has not answered.
     pub(super) is_uplink_down: bool,
+    pub(super) watches_other_sites: bool,
 }
 
 /// A part of the cluster that is polled.
@@ -93,12 +94,14 @@ impl Watch {
             let question = if matches!(part, Part::Neighborhood(_)) { Question::Verdicts } else { Question::Reach };
             self.polls.entry(part).or_insert_with(|| Poll::new(question));
         }
-        let mut room = MAX_WAITING.saturating_sub(self.polls.values().map(Poll::waiting_contacts).sum());
-        // If room is short, the parts that still count as reachable get it first. Among equals, each gets its turn.
-        let mut polls: Vec<_> = self.polls.iter_mut().collect();
-        polls.sort_by_cached_key(|(_, poll)| (poll.is_silent, ctx.rng.next()));
-        for (part, poll) in polls {
-            poll.tick(|| part.members(own, state).filter(|node| is_candidate(*node, own, state)).collect(), &mut room, ctx);
+        for question in [Question::Verdicts, Question::Reach] {
+            let mut polls: Vec<_> = self.polls.iter_mut().filter(|(_, poll)| poll.question == question).collect();
+            let mut room = MAX_WAITING.saturating_sub(polls.iter().map(|(_, poll)| poll.waiting_contacts()).sum());
+            // If room is short, the parts that still count as reachable get it first. Among equals, each gets its turn.
+            polls.sort_by_cached_key(|(_, poll)| (poll.is_silent, ctx.rng.next()));
+            for (part, poll) in polls {
+                poll.tick(|| part.members(own, state).filter(|node| is_candidate(*node, own, state)).collect(), &mut room, ctx);
+            }
         }
         self.update_hidden(has_new_state, own, state);
     }
@@ -120,19 +123,17 @@ impl Watch {
 
     fn wanted_parts(&self, situation: Situation, own: NodeId, state: &ClusterState) -> BTreeSet<Part> {
         let own_site = site_name(own, state);
-        // Behind NAT, a firewall may admit only the connections to voters and subscribers. Silence then says nothing about other members.
-        let watches_other_sites = !state.is_behind_nat(own);
         let mut wanted = BTreeSet::from_iter(situation.is_uplink_down.then_some(Part::Shore));
         for (site, neighborhoods) in &self.sites {
             let mut needs_verdicts = situation.is_degraded;
-            if *site != own_site && watches_other_sites {
+            if *site != own_site && situation.watches_other_sites {
                 let part = Part::Site(site.clone());
                 needs_verdicts &= self.polls.get(&part).is_some_and(Poll::is_answered);
                 wanted.insert(part);
             } else if *site == own_site && site.is_some() {
                 needs_verdicts |= situation.misses_leader;
             } else {
-                needs_verdicts &= watches_other_sites && state.neighborhood_count() > 1;
+                needs_verdicts &= situation.watches_other_sites && state.neighborhood_count() > 1;
             }
             for &id in neighborhoods {
                 // When the leader returns, it takes some time to remove the failed members.

@@ -45,9 +45,6 @@ fn home_of(net: &Network, host: &str) -> &'static str {
 #[test]
 fn an_idle_host_aboard_exchanges_only_keepalives_with_one_voter_and_survives_its_failure() {
     let mut net = cluster();
-    net.publish("shore", 2, "new");
-    net.run(seconds(1));
-    assert_eq!(net.config_text("bridge", "shore").as_deref(), Some("new"));
     net.captured = Some(Vec::new());
     net.run(seconds(100));
     let frames = net.captured.take().unwrap();
@@ -56,10 +53,16 @@ fn an_idle_host_aboard_exchanges_only_keepalives_with_one_voter_and_survives_its
         ends.filter(|(one, _)| *one == host).map(|(_, other)| other.as_str()).filter(|other| !ABOARD.contains(other)).collect()
     };
     for host in ABOARD {
-        assert_eq!(peers_ashore(host), [home_of(&net, host); 8]);
+        // These voters subscribe to nothing, so the subscriber aboard needs a second peer.
+        let (with_dns, others): (Vec<&str>, Vec<&str>) = peers_ashore(host).into_iter().partition(|peer| *peer == "dns");
+        assert_eq!(others, [home_of(&net, host); 8]);
+        assert!(with_dns.len() <= if host == "bridge" { 10 } else { 0 });
         assert_eq!(view(&net, host).condition, Default::default());
         assert_eq!(net.machine(host).status().problems, []);
     }
+    net.publish("shore", 2, "new");
+    net.run(seconds(1));
+    assert_eq!(net.config_text("bridge", "shore").as_deref(), Some("new"));
 
     let former = home_of(&net, "engine");
     net.kill(former);
@@ -106,4 +109,31 @@ fn a_ship_works_while_it_is_away_and_returns_with_its_ids_after_a_compaction() {
     assert_eq!(net.config_text("dns", "engine").as_deref(), Some("at sea"));
     assert_eq!(net.config_text("bridge", "shore").as_deref(), Some("new"));
     assert_eq!(ABOARD.map(|host| net.node(host)), ids);
+}
+
+#[test]
+fn a_ship_leaves_a_home_voter_that_is_cut_off_from_the_others() {
+    let mut net = cluster();
+    let former = home_of(&net, "engine");
+    for other in VOTERS.into_iter().chain(["dns", "shore"]) {
+        net.cut_link(former, other, true);
+        net.cut_link(other, former, true);
+    }
+    net.run_checked(seconds(130), |net| assert_serves(net, "dns", &["engine", "radar", "shore"]));
+    assert_ne!(home_of(&net, "engine"), former);
+}
+
+#[test]
+fn a_restart_that_was_announced_before_the_link_failed_ends_aboard() {
+    let mut net = cluster();
+    net.propose("engine", 7, ControlOperation::AnnounceRestart { node: net.node("engine"), grace: seconds(10) });
+    net.run(seconds(2));
+    assert_serves(&net, "bridge", &["radar", "shore"]);
+    net.cut_site("aurora", true);
+    net.restart("engine");
+    net.run(seconds(10));
+    assert!(view(&net, "v1").cluster_state.is_cut_off(net.node("engine")));
+    net.cut_site("aurora", false);
+    net.run_checked(seconds(30), |net| assert!(served(net, "bridge").contains("engine")));
+    assert_serves(&net, "dns", &["engine", "radar", "shore"]);
 }

@@ -94,6 +94,16 @@ impl View {
         self.cluster_state.has_failed_for(node, self.node)
     }
 
+    /// Whether a member has announced a restart. In this node's site, that ends with its time limit even if no voter can say so.
+    pub fn is_restarting(&self, node: NodeId) -> bool {
+        self.cluster_state.restarting_until(node).is_some() && !self.cluster_state.local.overdue_restarts.contains(&node)
+    }
+
+    /// Sets the members of this node's site for which [`View::is_restarting`] has ended.
+    pub fn set_overdue_restarts(&mut self, members: OrdSet<NodeId>) {
+        self.cluster_state.local.overdue_restarts = members;
+    }
+
     /// The site of this node.
     pub fn site(&self) -> Option<&str> {
         self.cluster_state.site_of(self.node)
@@ -129,7 +139,7 @@ impl View {
     pub fn availability(&self, node: NodeId) -> Availability {
         if self.cluster_state.member(node).is_some_and(|member| member.is_drained) {
             Availability::Drained
-        } else if self.cluster_state.restarting_until(node).is_some() {
+        } else if self.is_restarting(node) {
             Availability::Restarting
         } else if self.is_reachable(node) && !self.has_failed(node) {
             Availability::Up

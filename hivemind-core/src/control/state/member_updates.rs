@@ -52,10 +52,12 @@ pub(super) fn finish_restart(cluster_state: &ClusterState, node: NodeId) -> Deci
 
 /// Ends an overdue restart. Uses the log clock, so all voters agree. Has no effect if the member is back or
 /// announced another restart.
-pub(super) fn expire_restart(cluster_state: &ClusterState, node: NodeId, now: Timestamp) -> Decision {
-    cluster_state.require_member(node)?;
+pub(super) fn expire_restart(cluster_state: &ClusterState, node: NodeId, now: Timestamp) -> DetailedDecision {
+    let member = cluster_state.require_member(node)?;
     let is_over = cluster_state.restarting_until(node).is_some_and(|until| until <= now);
-    Ok(is_over.then_some(Event::RestartOverdue { node }))
+    // A member with a site may have returned while its link was down.
+    let detail = super::neighborhoods::site_of(member, cluster_state).map(|_| EventDetail::CutOff);
+    Ok(is_over.then_some(DecidedEvent { event: Event::RestartOverdue { node }, detail }))
 }
 
 /// Checks the size of an update without regard to the state.

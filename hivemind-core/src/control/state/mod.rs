@@ -124,7 +124,7 @@ impl ReplicatedState {
             ControlOperation::Leave { node, reason } => self.leave(*node, reason),
             ControlOperation::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
             ControlOperation::FinishRestart { node } => member_updates::finish_restart(cluster_state, *node),
-            ControlOperation::ExpireRestart { node } => member_updates::expire_restart(cluster_state, *node, now),
+            ControlOperation::ExpireRestart { node } => return member_updates::expire_restart(cluster_state, *node, now),
             ControlOperation::UpdateAddresses { node, seq, addresses } => {
                 member_updates::update_addresses(cluster_state, *node, *seq, addresses)
             }

@@ -203,13 +203,14 @@ impl Machine {
     /// Whether it is a problem if this node cannot connect to a member. Behind NAT, it needs only voters and subscribers.
     pub(crate) fn must_reach(&self, node: NodeId) -> bool {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
-        let is_subscriber = || state.member(node).is_some_and(|member| member.is_subscriber());
+        let is_subscriber = |node| state.member(node).is_some_and(|member| member.is_subscriber());
         if state.is_aboard(self.node()) {
-            // One voter is enough. Without one, the link is the problem.
-            let is_needed_ashore = self.sites.home_voter().is_some() && is_subscriber() && !state.is_voter(node);
+            // The home voter is enough, unless it takes no configs. Without one, the link is the problem.
+            let is_needed_ashore =
+                self.sites.home_voter().is_some_and(|home| !is_subscriber(home)) && is_subscriber(node) && !state.is_voter(node);
             return is_needed_ashore || state.site_of(node) == state.site_of(self.node());
         }
-        !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber()
+        !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber(node)
     }
 
     /// Whether all other members are unreachable. Then the fault may be on this host.

@@ -11,6 +11,7 @@ use crate::copies::RegionCopies;
 use crate::events::EventLog;
 use crate::frame::{Header, LeaderHeartbeat};
 use crate::ids::{GroupId, Index, NodeId, PublicKey};
+use crate::links::ship_keepalive_interval;
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::health::clock_monitor::TOLERANCE_MS;
 use crate::machine::health::leader_heartbeat::HeartbeatSource;
@@ -20,7 +21,6 @@ use crate::message::{ClusterSnapshot, Message};
 use crate::own_membership::OwnMembership;
 use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
-use crate::sites;
 use crate::storage::Identity;
 use crate::timers::Timer;
 use crate::view::ViewChanges;
@@ -143,7 +143,7 @@ impl Machine {
         self.settings.control.replace_after = self.own_settings.control.replace_after;
         // A ship gets the leader heartbeat only with its keepalives.
         let is_aboard = log.cluster_state().is_aboard(self.node());
-        let delay = if is_aboard { sites::keepalive_interval(&self.settings) } else { Duration::ZERO };
+        let delay = if is_aboard { ship_keepalive_interval(&self.settings) } else { Duration::ZERO };
         self.settings.control.degraded_after = self.own_settings.control.degraded_after + delay;
         if let Some(timing) = log.cluster_state().timing() {
             timing.apply_to(&mut self.settings);

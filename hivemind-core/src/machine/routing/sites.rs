@@ -5,7 +5,7 @@ use crate::control::ControlPlane;
 use crate::ids::NodeId;
 use crate::machine::Machine;
 use crate::machine::requests::control_plane::ProposalOrigin;
-use crate::sites::{LeaderContact, SiteMessage};
+use crate::sites::{self, LeaderContact, SiteMessage};
 use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
@@ -20,6 +20,7 @@ impl Machine {
         let cut_off = self.sites.tick(leader, log.cluster_state(), &mut context!(self));
         self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
         self.views.set_home_voters(self.sites.home_voters(self.node()));
+        self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
         self.adopt_reach();
         for node in cut_off {
             self.propose(ControlOperation::MarkCutOff { node }, ProposalOrigin::Node);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 
 use crate::ids::NodeId;
 use crate::wire::host_config::SignedConfig;
@@ -14,6 +14,7 @@ pub(crate) struct LocalKnowledge {
     pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,
     pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
     pub(crate) home_voters: OrdMap<NodeId, NodeId>,
+    pub(crate) overdue_restarts: OrdSet<NodeId>,
 }
 
 impl PartialEq for LocalKnowledge {

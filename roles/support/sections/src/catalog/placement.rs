@@ -58,7 +58,7 @@ impl<'a> Viewpoint<'a> {
     pub fn placement_of(self, host: &MemberInfo) -> Placement {
         let view = self.view;
         // The services of a host go on while its daemon restarts.
-        let is_silent = !view.is_reachable(host.node) && view.cluster_state.restarting_until(host.node).is_none();
+        let is_silent = !view.is_reachable(host.node) && !view.is_restarting(host.node);
         // A site can be without the voters for days, so its readers do not wait until these remove a host.
         let is_out_of_reach = view.site().is_some() && (is_silent || view.has_failed(host.node));
         Placement { is_out_of_reach, ..self.placement_in(host.site(), host.is_aboard()) }
