@@ -99,6 +99,9 @@ impl RegionPlanner<'_> {
         if !state.fits_region(voter, region) {
             return self.steady.contains(&voter) || self.overdue.contains(&voter);
         }
+        if self.is_away(voter) {
+            return false;
+        }
         // After a recovery, a lost voter can be chosen again before its failure is known. It has no vote to keep.
         if is_recovering(region) {
             return self.failed.contains(&voter);

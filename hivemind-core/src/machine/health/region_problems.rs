@@ -62,8 +62,7 @@ fn too_few_voters(state: &ClusterState, region: &RegionInfo) -> Option<String> {
 /// A ship that is away is not a problem of its region.
 fn voters_that_are_down(state: &ClusterState, region: &RegionInfo) -> Vec<String> {
     let name = &region.name;
-    let is_away = region.voters.iter().all(|voter| state.is_aboard(*voter) && state.is_cut_off(*voter));
-    let is_down = |voter: &NodeId| state.has_failed(*voter) && !is_away;
+    let is_down = |voter: &NodeId| state.has_failed(*voter) && !(state.is_aboard(*voter) && state.is_cut_off(*voter));
     let describe = |voter: NodeId| {
         format!(
             "{} is down, and keeps its vote in the region {name} until another host replaces it; start it. If it is gone for good, add \
