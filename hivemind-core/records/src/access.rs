@@ -217,6 +217,12 @@ impl<'a> Access<'a> {
             .is_none_or(|(rules, node)| rules.has_feature(SITES) && rules.members.get(&node).is_some_and(|member| member.name == *host))
     }
 
+    /// Whether the request has the rights of the host of a tie.
+    pub(crate) fn is_host_of(&self, tie: MemberTie) -> bool {
+        let host = self.origin.and_then(|(rules, _)| rules.cluster_state.as_ref()?.tied_host(tie.member));
+        host.is_some_and(|host| self.host() == Some(&host.name))
+    }
+
     /// Whether the node of a tied host has sent the request to a region of its site, and not for one of its clients.
     pub(crate) fn is_local_node_of(&self, tie: MemberTie, author: &str) -> bool {
         let cluster_state = self.origin.and_then(|(rules, _)| rules.cluster_state.as_deref());
@@ -332,6 +338,14 @@ impl AccessRules {
             Some(host) => self.silent_hosts.contains(&host.node) || (is_known && !state.holds_local_ties_of(&host.name)),
             None => is_known && !state.holds_tie(tie.member, Index(tie.since.1)),
         }
+    }
+
+    /// A new tie in place of one that only its site has kept. It also lasts if the region gets a voter in another site.
+    pub(crate) fn renewed(&self, tie: MemberTie) -> Option<MemberTie> {
+        let state = self.cluster_state.as_ref().filter(|state| state.is_full() && self.position > tie.since)?;
+        let host = tie.local_host(&self.region, state)?;
+        let has_returned = state.holds_ties_of(&host.name) && !state.holds_tie(tie.member, Index(tie.since.1));
+        has_returned.then(|| MemberTie::new(host.node, state))
     }
 
     /// Like [`AccessRules::has_ended`], for a credential.

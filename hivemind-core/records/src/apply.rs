@@ -155,6 +155,7 @@ impl RegionState {
             Operation::Upkeep(Upkeep::Expire) => self.expire(now)?,
             Operation::Upkeep(Upkeep::TrimHistory { bytes }) => self.trim_history(bytes)?,
             Operation::Upkeep(Upkeep::MarkLost(streams)) => self.mark_lost(streams),
+            Operation::Upkeep(Upkeep::RenewTies(ties)) => self.set_ties(ties),
         }
         Ok(codec::encode(&RegionResult::Done))
     }

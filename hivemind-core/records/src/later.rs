@@ -143,7 +143,7 @@ pub enum LaterCommand {
         /// Whether it can contain the value of a record. Then a purge erases it.
         has_values: bool,
     },
-    /// Appends those events of a host's queue that the region does not have yet. It and the next one need the feature `sites`.
+    /// Appends those events of a host's queue that the region does not have yet. It and the next ones need the feature `sites`.
     ///
     /// The result is [`RegionResult::Written`], with the number of consecutive events that the region has from the first one on.
     WriteQueued(QueuedBatch),
@@ -154,6 +154,8 @@ pub enum LaterCommand {
         /// Its events for all regions.
         length: QueueLength,
     },
+    /// Replaces the ties of sessions that the cluster has released, and that their site has kept. The leader proposes it.
+    RenewTies(Vec<(SessionId, MemberTie)>),
 }
 
 impl From<RegionCommand> for Operation {
@@ -226,6 +228,7 @@ fn decode_part(bytes: &[u8], is_step: bool) -> Option<Operation> {
         LaterCommand::BeginSessions => Operation::Upkeep(Upkeep::Begin(Rules::Sessions)),
         LaterCommand::BeginPacing => Operation::Upkeep(Upkeep::Begin(Rules::Paced)),
         LaterCommand::TrimHistory { bytes } => Operation::Upkeep(Upkeep::TrimHistory { bytes }),
+        LaterCommand::RenewTies(ties) => Operation::Upkeep(Upkeep::RenewTies(ties)),
         LaterCommand::MarkLost(streams) => Operation::Upkeep(Upkeep::MarkLost(streams)),
         LaterCommand::KeepVersions { stream, versions } => Operation::KeepVersions { stream, versions },
         LaterCommand::Extend { stream, consumer, reader, revisions } => Operation::Extend { stream, consumer, reader, revisions },
@@ -321,11 +324,13 @@ pub enum LaterQuery {
     IsProtected(StreamName),
     /// The newest event of a subject that begins with the name of the asking host. It needs no grant. Answered with [`LaterAnswer::OwnEvent`].
     OwnEvent(Subject),
-    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and the next one need the feature `sites`.
+    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and the next ones need the feature `sites`.
     Queues,
     /// The revision that divides the records of a stream into those that arrived before a time, and the others. Answered with
     /// [`LaterAnswer::Revision`].
     RevisionBefore(StreamName, Timestamp),
+    /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. Answered with [`LaterAnswer::OwnSessions`].
+    OwnSessions,
 }
 
 /// The answer to a [`LaterQuery`].
@@ -358,6 +363,8 @@ pub enum LaterAnswer {
     Queues(Vec<QueueReport>),
     /// See [`LaterQuery::RevisionBefore`]. 0 if no record arrived before the time.
     Revision(Revision),
+    /// See [`LaterQuery::OwnSessions`].
+    OwnSessions(Vec<SessionId>),
 }
 
 /// The records of a stream that no voter can read.
@@ -466,6 +473,7 @@ impl RegionState {
                 self.rights(access, Right::Read, &stream)?;
                 Ok(LaterAnswer::IsProtected(self.is_protected_log(&stream)))
             }
+            LaterQuery::OwnSessions => Ok(LaterAnswer::OwnSessions(self.own_sessions(access))),
             LaterQuery::Queues => Ok(LaterAnswer::Queues(self.queue_reports())),
             LaterQuery::RevisionBefore(stream, time) => {
                 self.rights(access, Right::Read, &stream)?;
@@ -530,10 +538,13 @@ mod tests {
         let added = [
             "LaterCommand::WriteQueued",
             "LaterCommand::ReportQueue",
+            "LaterCommand::RenewTies",
             "LaterQuery::Queues",
             "LaterQuery::RevisionBefore",
+            "LaterQuery::OwnSessions",
             "LaterAnswer::Queues",
             "LaterAnswer::Revision",
+            "LaterAnswer::OwnSessions",
         ];
         let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature sites"));
         format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();

@@ -340,7 +340,8 @@ impl ReplicatedData for RegionState {
     }
 
     fn membership_command(&self, rules: &access::AccessRules) -> Option<Vec<u8>> {
-        self.end_of_orphans(rules).map(|command| later::encode(&LaterCommand::Session(command, Arc::from(""))))
+        let end = self.end_of_orphans(rules).map(|command| LaterCommand::Session(command, Arc::from("")));
+        end.or_else(|| self.renewed_ties(rules).map(LaterCommand::RenewTies)).as_ref().map(later::encode)
     }
 
     fn begin_term_command() -> Option<Vec<u8>> {

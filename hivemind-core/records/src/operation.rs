@@ -8,8 +8,8 @@ use hivemind_types::wire::grants::Right;
 use smallvec::SmallVec;
 use smol_str::SmolStr;
 
-use crate::access::CredentialTie;
-use crate::attributes::Entry;
+use crate::access::{CredentialTie, MemberTie};
+use crate::attributes::{Entry, SessionId};
 use crate::host_queues::{QueueLength, QueuedBatch};
 use crate::retry::{RequestKey, RequestStep};
 use crate::session::SessionCommand;
@@ -77,6 +77,7 @@ pub(crate) enum Upkeep {
     Expire,
     TrimHistory { bytes: u64 },
     MarkLost(Vec<(StreamName, RevisionSet)>),
+    RenewTies(Vec<(SessionId, MemberTie)>),
 }
 
 impl Operation {
@@ -87,7 +88,7 @@ impl Operation {
             | Operation::Extend { .. }
             | Operation::Fetch { with_records: true, .. }
             | Operation::Upkeep(Upkeep::Begin(_) | Upkeep::TrimHistory { .. }) => Rules::Versions,
-            Operation::Transact(..) | Operation::Session { owner: None, .. } => Rules::Sessions,
+            Operation::Transact(..) | Operation::Session { owner: None, .. } | Operation::Upkeep(Upkeep::RenewTies(_)) => Rules::Sessions,
             Operation::Session { owner: Some(_), .. }
             | Operation::ProtectLog { .. }
             | Operation::Once { .. }

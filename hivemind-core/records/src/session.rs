@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::feature::SITES;
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::imbl_serde;
 use imbl::OrdMap;
@@ -23,7 +24,7 @@ const MAX_SESSIONS: usize = 100_000;
 /// The maximum before sessions had owners. It is part of the released rules.
 const MAX_UNOWNED_SESSIONS: usize = 50_000;
 
-/// The maximum number of sessions that one command ends.
+/// The maximum number of sessions that one command ends or ties again.
 const MAX_ENDED: usize = 1_000;
 
 /// The settings of a session. Its key has them as JSON.
@@ -183,10 +184,33 @@ impl RegionState {
         Ok(())
     }
 
+    fn ties(&self) -> impl Iterator<Item = (SessionId, MemberTie)> {
+        self.sessions.iter().flat_map(|sessions| &sessions.0).filter_map(|(id, terms)| Some((*id, terms.tie?)))
+    }
+
+    /// The first sessions that are tied to the host of a request.
+    pub(crate) fn own_sessions(&self, access: &Access<'_>) -> Vec<SessionId> {
+        self.ties().filter(|(_, tie)| access.is_host_of(*tie)).map(|(id, _)| id).take(MAX_ENDED).collect()
+    }
+
+    /// The sessions that need [new ties](AccessRules::renewed), if there are any.
+    pub(crate) fn renewed_ties(&self, rules: &AccessRules) -> Option<Vec<(SessionId, MemberTie)>> {
+        let ties: Vec<_> = self.ties().filter_map(|(id, tie)| Some((id, rules.renewed(tie)?))).take(MAX_ENDED).collect();
+        (!ties.is_empty() && rules.has_feature(SITES)).then_some(ties)
+    }
+
+    pub(crate) fn set_ties(&mut self, ties: Vec<(SessionId, MemberTie)>) {
+        for (id, tie) in ties {
+            if let Some(terms) = self.sessions.as_mut().and_then(|sessions| sessions.0.get_mut(&id)) {
+                terms.tie = Some(tie);
+            }
+        }
+    }
+
     /// Ends the sessions whose hosts or owners are gone, if there are any.
     pub(crate) fn end_of_orphans(&self, rules: &AccessRules) -> Option<SessionCommand> {
-        let orphans = self.sessions.as_ref()?.0.iter().filter(|(_, terms)| terms.tie.is_some_and(|tie| rules.has_ended(tie)));
-        let ids: Vec<_> = orphans.map(|(id, _)| *id).chain(self.session_owners.of_revoked(rules)).take(MAX_ENDED).collect();
+        let orphans = self.ties().filter(|(_, tie)| rules.has_ended(*tie));
+        let ids: Vec<_> = orphans.map(|(id, _)| id).chain(self.session_owners.of_revoked(rules)).take(MAX_ENDED).collect();
         (!ids.is_empty()).then_some(SessionCommand::End(ids))
     }
 }

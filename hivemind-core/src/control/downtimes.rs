@@ -24,6 +24,8 @@ pub(super) struct Downtimes {
     hosts: BTreeMap<NodeId, Duration>,
     /// For how long each ephemeral host has not been a member, by the number of its absence.
     absences: BTreeMap<u64, Duration>,
+    /// The members that were cut off at the last update.
+    cut_off: Vec<NodeId>,
     updated_at: Time,
 }
 
@@ -35,6 +37,11 @@ impl Downtimes {
         let length = |absence: &u64| self.absences.get(absence).map_or(Duration::ZERO, |length| *length + step);
         self.absences = replicated.admission.ephemeral.absences.values().map(|absence| (*absence, length(absence))).collect();
         let state = &replicated.cluster_state;
+        // Such a host may have run until its removal, and its site still has its sessions.
+        for node in self.cut_off.iter().filter(|node| !state.is_member(**node)) {
+            self.hosts.remove(node);
+        }
+        self.cut_off = state.failed().filter(|node| state.is_cut_off(*node)).collect();
         // Between the end of an overdue restart and the removal, only the reports show that the host is still silent.
         self.hosts
             .retain(|node, _| state.restarting().contains_key(node) || state.down_hosts().contains_key(node) || suspects.contains(node));

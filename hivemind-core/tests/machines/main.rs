@@ -22,6 +22,7 @@ mod grants;
 mod indirect_requests;
 mod late_frames;
 mod leave_requests;
+mod local_sessions;
 mod log_failures;
 mod lost_disk;
 mod memory_disk;

@@ -175,3 +175,44 @@ fn a_refused_or_damaged_event_is_set_aside_and_a_full_queue_refuses() {
     assert_eq!(run(&host, "queue drop --yes --json").json::<EventCount>().count, 2);
     wait_for_problem(&voter, "hivemind queue retry", false);
 }
+
+#[test]
+fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() {
+    let (voter, voter_daemon) = Host::first_voter();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&["--grant", "write global/*"])], "ship1").success();
+    let daemon = host.start_daemon();
+    // They move in several steps.
+    for _ in 0..4 {
+        queue(&host, "missing a", &"x".repeat(400_000)).success();
+    }
+    queue(&host, "late a", "1\n2").success();
+    let set_aside = wait_for_length(&host, 0, 6).events;
+    run(&voter, "stream create late").success();
+    voter_daemon.kill();
+
+    let folder = host.path(WAITING).with_file_name("set-aside");
+    assert!(Command::new("cp").arg("-a").arg(&folder).arg(host.path("saved")).timed_output().unwrap().status.success());
+    assert_eq!(run(&host, "queue retry --stream late --json").json::<EventCount>().count, 2);
+    // As if the retry had removed nothing yet.
+    let _daemon = restart(&host, daemon, || {
+        for file in fs::read_dir(host.path("saved")).unwrap().map(Result::unwrap) {
+            if file.file_name() == "start" || !folder.join(file.file_name()).exists() {
+                fs::rename(file.path(), folder.join(file.file_name())).unwrap();
+            }
+        }
+    });
+    wait_for_length(&host, 2, 4);
+    let _voter_daemon = voter.start_daemon();
+    assert!(wait_for_length(&host, 0, 4).events == set_aside[..4]);
+    assert_eq!(texts(&records(&voter, "late")), ["1", "2"]);
+
+    let is_listed = |all: &HostQueues| all.queues.iter().any(|queue| queue.host == "ship1" && queue.set_aside == 4);
+    voter.poll(&["queue", "list"], is_listed);
+    for asked in [&host, &voter] {
+        let refused = run(asked, "leave ship1");
+        assert!(refused.status == 1 && refused.stderr.contains("queued events"), "{refused:?}");
+    }
+    run(&voter, "evict ship1 --keep-token").success();
+    voter.poll(&["queue", "list"], is_listed);
+}

@@ -57,7 +57,7 @@ fn sessions_in_a_site_end_with_their_hosts_and_not_with_its_link() {
     let voter = &cluster.hosts[0];
     run(voter, "timing --release-after 8s").success();
     let keeper = join_site(&cluster, 4, "write */*", HOLDS_REGION);
-    let reader = join_site(&cluster, 5, "read */*", "");
+    let reader = join_site(&cluster, 5, "read global/*", "");
     let _keeper_daemon = keeper.start_daemon();
     let daemon = reader.start_daemon();
     run(voter, "region create aurora --voters 1").success();
@@ -82,7 +82,7 @@ fn sessions_in_a_site_end_with_their_hosts_and_not_with_its_link() {
     daemon.kill();
     poll(&keeper, sessions, |list| !list.contains("crashed"));
     let _daemon = reader.spawn_daemon(&[]);
-    succeed(&reader, sessions);
+    until(|| reader.log(), || run(&reader, sessions).stderr.contains("lacks the grant").then_some(()));
     poll(voter, "session list", |list| !list.contains("remote"));
     succeed(&keeper, "session create later --host h5 --region aurora");
 

@@ -149,7 +149,7 @@ impl ClusterState {
         if let Some(member) = event.ended().and_then(|node| self.members.get(&node)) {
             let has_left = matches!(event, Event::Left { reason: LeaveReason::Requested | LeaveReason::Evicted, .. });
             let is_renamed = matches!(event, Event::Joined { member: new, .. } if new.name != member.name);
-            if has_left || is_renamed || !self.holds_ties_of(&member.name) {
+            if has_left || is_renamed || !self.holds_local_ties_of(&member.name) {
                 self.ties.forget(&member.name);
                 self.ties.down.remove(&member.node);
             } else {

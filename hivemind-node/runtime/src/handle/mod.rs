@@ -4,6 +4,7 @@ mod answered_inputs;
 mod error;
 pub(crate) mod event_queue;
 mod group_calls;
+pub(crate) mod recent_commit;
 mod region_access;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
@@ -80,6 +81,7 @@ pub struct NodeHandle {
     pub(crate) table_copies: TableCopies,
     pub(crate) queues: Arc<event_queue::Queues>,
     pub(crate) shared_waits: shared_waits::SharedWaits,
+    pub(crate) recent_commit: recent_commit::RecentCommit,
     pub(crate) commands: watch::Sender<Commands>,
     pub(crate) tunnels: tunnels::Tunnels,
     pub(crate) boot: Option<u64>,

@@ -207,6 +207,9 @@ async fn send(node: &NodeHandle, client: &RegionClient, command: Vec<u8>, is_pat
     };
     if matches!(outcome, GroupOutcome::Applied { .. }) {
         node.table_copies.silence.note_answer(client.region());
+        if **client.region() == *RegionName::GLOBAL && node.view().is_some_and(|view| view.condition.degraded) {
+            node.recent_commit.note();
+        }
     }
     result_of(outcome)
 }
@@ -255,9 +258,14 @@ async fn answer(node: &NodeHandle, client: &RegionClient, query: &RegionQuery, c
 pub async fn until_offline(node: &NodeHandle, region: &Arc<str>) {
     // The link may just have returned.
     tokio::time::sleep(OFFLINE_GRACE).await;
+    let degraded = async {
+        // A caller must see its own write.
+        node.recent_commit.until_outdated().await;
+        node.wait_for_view(|view| view.condition.degraded).await;
+    };
     tokio::select! {
         // Only this region has the voters of the control plane.
-        _ = node.wait_for_view(|view| view.condition.degraded), if **region == *RegionName::GLOBAL => {}
+        () = degraded, if **region == *RegionName::GLOBAL => {}
         () = node.table_copies.until_silent(node, region) => {}
     }
 }

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use hivemind_client::later::{EntryQuery, Session};
-use hivemind_client::{ClientError, Consistency, KeyClient, NodeSide as _};
+use hivemind_client::later::{LaterAnswer, LaterQuery};
+use hivemind_client::{Consistency, KeyClient};
 use hivemind_core::view::View;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use crate::handle::NodeHandle;
+use crate::handle::{NodeHandle, ask_later};
 
 /// The file in the data folder with the last boot that each region knows. A line has its name, and 16 hexadecimal digits.
 const FILE: &str = "region-boots-1";
@@ -70,31 +70,16 @@ async fn save(path: PathBuf, boots: &Boots) -> io::Result<()> {
 
 /// Returns false if it must be repeated.
 async fn end_own_sessions(node: &NodeHandle, region: &str) -> bool {
-    let keys = KeyClient { node, region: node.region(region).without_copies() };
-    let name = node.status().machine.name;
-    let mut after = None;
-    loop {
-        let page = match keys.entries(EntryQuery { after, ..KeyClient::session_query(None) }, Consistency::Latest).await {
-            Ok(page) => page,
-            // Programs with credentials must still get new sessions.
-            Err(ClientError::Refused(error)) if error.is_denial() => {
-                tracing::warn!("cannot end the sessions from before the reboot: {error}");
-                return true;
-            }
-            Err(_) => return false,
-        };
-        for entry in &page.entries {
-            let session: Session = serde_json::from_slice(&entry.record.body).unwrap_or_default();
-            if session.host.is_some_and(|host| host.eq_ignore_ascii_case(name.as_str()))
-                && let Ok(id) = entry.record.subject.as_str().parse()
-                && keys.end_session(id).await.is_err()
-            {
+    let keys = KeyClient { node, region: node.region(region) };
+    while let Ok(LaterAnswer::OwnSessions(ids)) = ask_later(node, &keys.region, &LaterQuery::OwnSessions, Consistency::Latest).await {
+        if ids.is_empty() {
+            return true;
+        }
+        for id in ids {
+            if keys.end_session(id).await.is_err() {
                 return false;
             }
         }
-        after = page.next;
-        if after.is_none() {
-            return true;
-        }
     }
+    false
 }

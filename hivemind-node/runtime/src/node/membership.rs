@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use super::{Error, Node, NodeHandle};
 use crate::driver::StopReason;
 use crate::enroll::remove_certificate;
+use crate::handle::event_queue::EventQueue;
 use crate::seeds::Seed;
 
 /// How long [`Node::run_until_signal`] lets the cluster keep the services of a node that restarts.
@@ -67,6 +68,9 @@ pub enum MembershipError {
     /// No majority of the voters confirmed the change in time. It may still happen.
     #[error("no majority of the voters answered in time")]
     OutcomeUnknown,
+    /// The node cannot leave, because this number of its queued events would never arrive. Nothing changed.
+    #[error("this host still has queued events ({0}); wait until they are delivered, and retry or drop those that are set aside")]
+    QueuedEvents(u64),
 }
 
 impl NodeHandle {
@@ -92,9 +96,18 @@ impl NodeHandle {
     /// Ends the node's membership. The node then stops with [`HaltReason::Left`]. To join again, it needs an empty data folder and a new
     /// token. An [ephemeral](Node::is_ephemeral) node only needs its token.
     ///
+    /// It first waits up to 4 s for the delivery of its queued events, and does not leave if any remain.
+    ///
     /// # Errors
     /// [`MembershipError`]. The node continues to run.
     pub async fn leave(&self) -> Result<(), MembershipError> {
+        match EventQueue::of(self).flush().await {
+            0 => self.end_membership().await,
+            count => Err(MembershipError::QueuedEvents(count)),
+        }
+    }
+
+    async fn end_membership(&self) -> Result<(), MembershipError> {
         let left = async { self.stopped().await == StopReason::Halted(HaltReason::Left) };
         let proposed = self.propose_for_this_node(|node| ControlOperation::Leave { node, reason: LeaveReason::Requested }).await;
         match proposed {
@@ -157,9 +170,13 @@ pub(super) async fn remove_certificate_when_gone(node: NodeHandle, folder: PathB
 
 impl Node {
     /// Leaves the cluster because the machine shuts down. It waits for at most 5 s, and only logs a failure: the cluster forgets an
-    /// [ephemeral](Self::is_ephemeral) node anyway.
+    /// [ephemeral](Self::is_ephemeral) node anyway. Before that, queued events get up to 4 s.
     pub async fn leave_for_shutdown(&self) {
-        match timeout(LEAVE_TIMEOUT, self.leave()).await.unwrap_or(Err(MembershipError::OutcomeUnknown)) {
+        let count = EventQueue::of(self.handle()).flush().await;
+        if count > 0 {
+            tracing::warn!(count, "this ephemeral host stops with queued events; only its data folder has them");
+        }
+        match timeout(LEAVE_TIMEOUT, self.end_membership()).await.unwrap_or(Err(MembershipError::OutcomeUnknown)) {
             Ok(()) => tracing::info!("this ephemeral host has left the cluster"),
             Err(error) => tracing::warn!("this ephemeral host cannot leave the cluster: {error}"),
         }

@@ -30,6 +30,7 @@ use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request}
 use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
 use crate::feed::FeedSender;
 use crate::handle::event_queue::Queues;
+use crate::handle::recent_commit::RecentCommit;
 use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
@@ -215,6 +216,7 @@ pub(super) fn spawn_node(
         boot: current_boot(),
         is_boot_reported: watch::Sender::new(false),
         regions_knowing_boot: watch::Sender::default(),
+        recent_commit: RecentCommit::default(),
     };
     tasks.supervise(&handle, "reports a reboot", (handle.clone(), folder.clone()), |(node, folder)| {
         Box::pin(report_reboot(node.clone(), folder.clone()))

@@ -14,6 +14,7 @@ use tokio::time::timeout_at;
 
 use super::admitted;
 use super::members::{MEMBER_NAME, unknown_member};
+use super::records::queue::require_empty_queue;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
@@ -69,6 +70,9 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     if action == Action::AddVoter && member.is_behind_nat() {
         let detail = format!("`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host");
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    if action == Action::Leave {
+        require_empty_queue(request, &view, member).await?;
     }
     let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
     if request.options.dry_run {

@@ -9,6 +9,7 @@ mod store;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_api::model::SetAsideEvent;
@@ -25,9 +26,10 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use self::entry::{Caller, Entry, SealedCredential, SetAside};
-use self::length_reports::report_lengths;
+use self::length_reports::{Reports, report_lengths};
 use self::region_queue::{Lengths, RegionQueue, total};
 use self::sender::Sender;
 use self::store::{Fate, NewEvents};
@@ -40,6 +42,9 @@ pub(crate) const DEFAULT_MAX_BYTES: u64 = 256 << 20;
 /// A page of the events that are set aside ends at this number, or at this size of their bodies.
 const PAGE_EVENTS: usize = 1_000;
 const PAGE_BYTES: usize = 512 << 10;
+/// A host that leaves waits this long for the delivery of its events, and then for the report of the rest.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(3);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What all handles of a node share.
 #[derive(Debug)]
@@ -48,6 +53,7 @@ pub(crate) struct Queues {
     storage: OnceLock<Storage>,
     regions: Mutex<BTreeMap<Arc<str>, Arc<RegionQueue>>>,
     lengths: watch::Sender<Lengths>,
+    reports: Reports,
     tasks: TaskTracker,
 }
 
@@ -59,7 +65,13 @@ struct Storage {
 
 impl Queues {
     pub(crate) fn new(tasks: &TaskTracker) -> Self {
-        Queues { storage: OnceLock::new(), regions: Mutex::default(), lengths: watch::Sender::default(), tasks: tasks.clone() }
+        Queues {
+            storage: OnceLock::new(),
+            regions: Mutex::default(),
+            lengths: watch::Sender::default(),
+            reports: Reports::default(),
+            tasks: tasks.clone(),
+        }
     }
 
     fn regions(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Arc<RegionQueue>>> {
@@ -217,6 +229,23 @@ impl<'a> EventQueue<'a> {
     /// The events for all regions. Just after the start, it lacks those whose files are still being checked.
     pub fn length(self) -> QueueLength {
         total(&self.node.queues.lengths.borrow())
+    }
+
+    /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns the number of those that it still has.
+    pub async fn flush(self) -> u64 {
+        let queues = self.all_queues();
+        if queues.is_empty() {
+            return 0;
+        }
+        for queue in queues {
+            // Its length is known once it is open. Its sender reports an error.
+            let _ = queue.run(|_| Ok(())).await;
+        }
+        let mut lengths = self.node.queues.lengths.subscribe();
+        let _ = timeout(DELIVERY_TIMEOUT, lengths.wait_for(|lengths| total(lengths).waiting == 0)).await;
+        let _ = timeout(REPORT_TIMEOUT, self.node.queues.reports.flush(self.length())).await;
+        let length = self.length();
+        length.waiting + length.set_aside
     }
 
     /// A page of the selected events that are set aside, without the first `skipped` ones. The page after the last one is empty.

@@ -1,7 +1,9 @@
 //! The events for one region on the disk: those that wait, and those that were set aside.
 //!
-//! An event is added to its next place before it is removed from the last one. If a crash leaves it in both, the region recognizes its id.
+//! An event is added to its next place before it is removed from the last one. If a crash or an error leaves it in both, the
+//! store removes the duplicate before it sends anything. The region remembers too few ids to recognize it much later.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
@@ -46,6 +48,8 @@ pub(super) struct Store {
     /// The numbers of queued events of the last requests.
     requests: BoundedMap<u128, u32, MAX_REQUESTS>,
     next_id: u128,
+    /// Whether a move of events may have been interrupted.
+    may_have_duplicates: bool,
     /// Whether events were refused for lack of room since some have last left.
     pub(super) is_full: bool,
 }
@@ -61,6 +65,7 @@ impl Store {
             finished: CheckedOutbox::open(folder.join("requests"))?,
             requests: BoundedMap::default(),
             next_id: u128::from_be_bytes(random),
+            may_have_duplicates: true,
             is_full: false,
         };
         let of_waiting = store.waiting.items()?.map(|entry| entry.map(|entry| entry?.request));
@@ -103,6 +108,7 @@ impl Store {
 
     /// Up to `limit` of the oldest waiting events. If these begin with damaged ones, it sets them aside, and returns none.
     pub(super) fn oldest(&mut self, limit: usize) -> io::Result<Vec<Entry>> {
+        self.remove_duplicates()?;
         let entries = self.waiting.oldest(limit)?;
         let damaged = entries.iter().take_while(|entry| entry.is_none()).count();
         if damaged > 0 {
@@ -121,8 +127,9 @@ impl Store {
     /// Like [`Store::confirm`], for events that the region has refused.
     pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
         let refused = |entry: &Entry| SetAside { reason: reason.to_owned(), entry: Some(Entry { request: None, ..entry.clone() }) };
-        self.set_aside.add(&entries.iter().map(refused).collect::<Vec<_>>())?;
-        self.remove(entries)
+        let moved = self.set_aside.add(&entries.iter().map(refused).collect::<Vec<_>>()).and_then(|()| self.remove(entries));
+        self.may_have_duplicates |= moved.is_err();
+        moved
     }
 
     fn remove(&mut self, entries: &[Entry]) -> io::Result<()> {
@@ -151,17 +158,52 @@ impl Store {
         Ok(self.set_aside.items()?.map(|item| item.map(|item| item.unwrap_or_else(SetAside::damaged))))
     }
 
+    fn waiting_ids(&mut self) -> io::Result<BTreeSet<u128>> {
+        self.waiting.verify()?;
+        self.waiting.items()?.filter_map(Result::transpose).map(|entry| Ok(entry?.id)).collect()
+    }
+
+    fn remove_duplicates(&mut self) -> io::Result<()> {
+        if self.may_have_duplicates && self.set_aside.count() > 0 {
+            let mut ids = self.waiting_ids()?;
+            for item in self.set_aside()? {
+                if item?.entry.is_some_and(|entry| !ids.insert(entry.id)) {
+                    return self.move_set_aside(Fate::Stays).map(drop);
+                }
+            }
+        }
+        self.may_have_duplicates = false;
+        Ok(())
+    }
+
     /// Decides about each event that is set aside. Returns the number of those that do not stay.
     pub(super) fn review(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
+        self.move_set_aside(decide).inspect_err(|_| {
+            // If this fails too, the sender repeats it.
+            let _ = self.remove_duplicates();
+        })
+    }
+
+    /// Leaves out the duplicates. Each step frees its room, so that repeated failures do not fill the disk.
+    fn move_set_aside(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
+        let mut ids = if self.may_have_duplicates { self.waiting_ids()? } else { BTreeSet::new() };
         let mut items = self.set_aside()?.peekable();
-        let count = self.set_aside.count();
+        let mut count = 0;
+        self.may_have_duplicates = true;
         while items.peek().is_some() {
             let mut staying = Vec::new();
             let mut waiting = Vec::new();
             let mut bytes = 0;
+            let mut taken = 0;
             while let Some(item) = items.next_if(|_| bytes < STEP_BYTES).transpose()? {
                 bytes += EVENT_OVERHEAD + item.entry.as_ref().map_or(0, |entry| entry.event.body.len());
-                match decide(item) {
+                taken += 1;
+                if item.entry.as_ref().is_some_and(|entry| !ids.insert(entry.id)) {
+                    continue;
+                }
+                let fate = decide(item);
+                count += u64::from(!matches!(fate, Fate::Stays(_)));
+                match fate {
                     Fate::Stays(item) => staying.push(item),
                     Fate::Waits(entry) => waiting.push(entry),
                     Fate::Dropped => self.is_full = false,
@@ -169,9 +211,10 @@ impl Store {
             }
             self.waiting.add(&waiting)?;
             self.set_aside.add(&staying)?;
+            self.set_aside.remove(taken)?;
         }
-        self.set_aside.remove(count)?;
+        self.may_have_duplicates = false;
         self.set_aside.erase_if_empty()?;
-        Ok(count.saturating_sub(self.set_aside.count()))
+        Ok(count)
     }
 }

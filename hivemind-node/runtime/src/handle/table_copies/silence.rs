@@ -79,8 +79,15 @@ impl Silence {
 impl Probing {
     async fn run(&self, node: &NodeHandle) {
         let mut answer = pin!(self.until_answered(node));
-        while timeout(PATIENCE + 2 * self.round_trip(node), &mut answer).await.is_err() {
-            self.silence.set(&self.region, true);
+        if timeout(PATIENCE + 2 * self.round_trip(node), &mut answer).await.is_ok() {
+            return;
+        }
+        self.silence.set(&self.region, true);
+        let mut regions = self.silence.0.subscribe();
+        tokio::select! {
+            () = answer => {}
+            // Another request has got its answer first.
+            _ = regions.wait_for(|regions| regions.get(&self.region) != Some(&true)) => {}
         }
     }
 

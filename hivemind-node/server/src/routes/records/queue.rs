@@ -1,5 +1,7 @@
 //! The queue of this host, and the lengths of all queues.
 
+use std::time::Duration;
+
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch, RetryEventsBody};
 use hivemind_client::later::{LaterAnswer, LaterQuery, QueueReport};
@@ -8,8 +10,10 @@ use hivemind_core::regions::{NewRecord, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
 use hivemind_core::wire::feature::SITES;
+use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::{Disposal, EventQueue, SetAsideSelection, ask_later};
+use tokio::time::timeout;
 
 use super::streams::{STREAM, SUBJECT, new_record, stream_name};
 use super::{RegionAccess, api_error, bad_path};
@@ -19,6 +23,9 @@ use crate::operation::{Method, Operation, PARTIAL_LIST_PROBLEMS, RequestBody, Ro
 use crate::parameter::{QUEUE_IDEMPOTENCY_KEY, REGION};
 use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
+
+/// A host can also leave while the region with the reports does not answer.
+const REPORTS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An operation on the events that are set aside. Each credential may use it for its own.
 const fn disposal(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
@@ -67,6 +74,36 @@ pub(crate) fn is_of_known_host(report: &QueueReport, view: &View) -> bool {
         || view.cluster_state.absent_hosts().contains_key(&report.host)
 }
 
+fn event_count(report: &QueueReport) -> u64 {
+    report.length.waiting.saturating_add(report.length.set_aside)
+}
+
+/// Refuses to let a member leave with events that only it has.
+pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, member: &MemberInfo) -> Result<(), ApiError> {
+    let node = &request.app.handle;
+    let name = &member.name;
+    let client = node.region(RegionName::GLOBAL);
+    let count = if member.node == view.node {
+        EventQueue::of(node).flush().await
+    } else if view.cluster_state.has_feature(SITES)
+        && let Ok(Ok(LaterAnswer::Queues(reports))) =
+            timeout(REPORTS_TIMEOUT, ask_later(node, &client, &LaterQuery::Queues, Consistency::Stale)).await
+    {
+        reports.iter().find(|report| report.host == *name).map_or(0, event_count)
+    } else {
+        0
+    };
+    if count == 0 {
+        return Ok(());
+    }
+    let detail = format!(
+        "`{name}` still has queued events ({count}), which would be lost; nothing was changed. Leave on that host when \
+         `hivemind queue show` has none: wait for their delivery, and retry or drop those that are set aside. To give them up, run on a \
+         voter: hivemind evict {name} --keep-token"
+    );
+    Err(ApiError::new(ApiErrorKind::Conflict, detail))
+}
+
 async fn queues(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     request.require_feature(SITES, "a queue")?;
@@ -78,7 +115,8 @@ async fn queues(request: &RequestContext) -> Result<Response, ApiError> {
     let LaterAnswer::Queues(reports) = answer else { return Err(api_error(ClientError::Unsupported)) };
     let to_json =
         |report: &QueueReport| HostQueue::new(report.host.to_string(), report.length.waiting, report.length.set_aside, report.time.0);
-    request.respond(&view, &HostQueues::new(reports.iter().filter(|report| is_of_known_host(report, &view)).map(to_json).collect()))
+    let listed = reports.iter().filter(|report| event_count(report) > 0 || is_of_known_host(report, &view));
+    request.respond(&view, &HostQueues::new(listed.map(to_json).collect()))
 }
 
 route_query! {
