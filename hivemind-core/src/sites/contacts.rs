@@ -14,6 +14,7 @@ use crate::links::ship_keepalive_interval;
 use crate::message::{EventsMessage, Message};
 use crate::settings::Settings;
 use crate::time::Time;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::timing::Timing;
 
 /// The maximum number of members that are marked in one review, so that other proposals find room.
@@ -31,6 +32,8 @@ pub(super) struct Contacts {
     unshared_members: BTreeSet<NodeId>,
     unshared_homed: BTreeSet<NodeId>,
     has_new_home: bool,
+    /// Voters of regions aboard that are cut off, and do not answer a neighbor either. Only with the mark "failed" do their votes move.
+    failed_aboard: BTreeSet<NodeId>,
     next_review: Time,
     /// Since when this node has led without a pause. Before that, it may have been cut off itself.
     leads_since: Option<Time>,
@@ -60,7 +63,10 @@ impl Contacts {
         self.unshared_members.insert(node);
     }
 
-    pub(super) fn handle_keepalive(&mut self, host: NodeId, ctx: &mut Context<'_>) {
+    pub(super) fn handle_keepalive(&mut self, host: NodeId, failed: &[NodeId], state: &ClusterState, ctx: &mut Context<'_>) {
+        let is_silent = |node: NodeId| state.is_cut_off(node) && !self.heard_at.contains_key(&node);
+        let is_confirmed = |node: &NodeId| is_silent(*node) && state.stays_when_down(*node) && state.site_of(*node) == state.site_of(host);
+        self.failed_aboard.extend(failed.iter().copied().filter(is_confirmed));
         self.has_new_home |= self.set_home(host, ctx.node);
         self.unshared_homed.insert(host);
         SiteMessage::KeepaliveAck.send(host, ctx);
@@ -82,8 +88,8 @@ impl Contacts {
         }
     }
 
-    /// Does what is due. On the leader, returns the members that must be marked as cut off.
-    pub(super) fn tick(&mut self, is_leader: bool, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<NodeId> {
+    /// Does what is due. Returns the marks to propose.
+    pub(super) fn tick(&mut self, is_leader: bool, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<ControlOperation> {
         let now = ctx.now.time;
         let was_paused = now.since(self.next_review) > ctx.settings.membership.keepalive_interval;
         self.leads_since = is_leader.then(|| self.leads_since.filter(|_| !was_paused).unwrap_or(now));
@@ -97,7 +103,12 @@ impl Contacts {
         }
         self.next_review = now + review_interval(ctx.settings);
         self.forget_old(state, ctx);
-        self.leads_since.filter(|_| !ctx.is_late()).map(|since| self.silent_members(since, state, ctx)).unwrap_or_default()
+        let failed = std::mem::take(&mut self.failed_aboard).into_iter().filter(|node| !self.heard_at.contains_key(node));
+        let mut marks: Vec<_> = failed.map(|node| ControlOperation::AnnounceRestart { node, grace: Duration::ZERO }).collect();
+        if let Some(since) = self.leads_since.filter(|_| !ctx.is_late()) {
+            marks.extend(self.silent_members(since, state, ctx).into_iter().map(|node| ControlOperation::MarkCutOff { node }));
+        }
+        marks
     }
 
     fn share(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {

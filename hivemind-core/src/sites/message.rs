@@ -19,7 +19,10 @@ const NEVER_CREATED: Index = Index(u64::MAX);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum SiteMessage {
     /// From a host of a ship to its home voter.
-    Keepalive,
+    Keepalive {
+        /// Its neighbors that do not answer it.
+        failed: Vec<NodeId>,
+    },
     /// The answer. Its header has the leader heartbeat and the position of the event log.
     KeepaliveAck,
     /// From a voter to the others: what it has received since its last such message.

@@ -25,6 +25,7 @@ use crate::context::{Context, DropReason};
 use crate::ids::NodeId;
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::time::Time;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::SITES;
 use crate::wire::site::SiteName;
 
@@ -46,20 +47,27 @@ pub(crate) struct Sites {
 }
 
 impl Sites {
-    /// Does what is due. Call this once per `leader_heartbeat_interval` on a member. Returns the members to mark as cut off.
-    pub(crate) fn tick(&mut self, leader: LeaderContact, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<NodeId> {
+    /// Does what is due. Call this once per `leader_heartbeat_interval` on a member. Returns the marks to propose.
+    /// `verdicts` returns those of this node.
+    pub(crate) fn tick(
+        &mut self,
+        leader: LeaderContact,
+        verdicts: impl FnOnce(&Context<'_>) -> FailureReport,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> Vec<ControlOperation> {
         let Some(own) = state.member(ctx.node).filter(|_| state.has_feature(SITES)) else {
             *self = Sites::default();
             return Vec::new();
         };
-        if own.is_aboard() {
-            self.uplink.tick(leader.is_degraded, state, ctx);
-        } else {
+        if !own.is_aboard() {
             self.uplink = Uplink::default();
+        } else if let Some(voter) = self.uplink.tick(leader.is_degraded, state, ctx) {
+            SiteMessage::Keepalive { failed: verdicts(ctx).failed }.send(voter, ctx);
         }
         // The leader of a region within one site ends the sessions of the hosts that fail there.
         if state.is_full() && (own.is_subscriber() || (own.site().is_some() && own.needs_all_members())) {
-            // The leader never hears of a failure on a ship.
+            // The leader removes no host of a ship.
             let is_recent = |at: Time| ctx.now.time.since(at) < ctx.settings.control.voter_degraded_after;
             let situation = Situation {
                 misses_leader: own.is_aboard() || !leader.heard_at.is_some_and(is_recent),
@@ -92,9 +100,11 @@ impl Sites {
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
         match message {
-            SiteMessage::Keepalive if state.is_voter(ctx.node) && state.is_aboard(sender) => self.contacts.handle_keepalive(sender, ctx),
+            SiteMessage::Keepalive { failed } if state.is_voter(ctx.node) && state.is_aboard(sender) => {
+                self.contacts.handle_keepalive(sender, &failed, state, ctx)
+            }
             // The header of the answer makes the ship pull the event with which this node lost its vote.
-            SiteMessage::Keepalive => SiteMessage::KeepaliveAck.send(sender, ctx),
+            SiteMessage::Keepalive { .. } => SiteMessage::KeepaliveAck.send(sender, ctx),
             SiteMessage::KeepaliveAck if state.is_voter(sender) => self.uplink.handle_ack(sender),
             SiteMessage::Heard { members, homed } if state.is_voter(sender) => {
                 self.contacts.handle_heard(sender, &members, &homed, state, ctx.now.time);

@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use super::message::SiteMessage;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::NodeId;
@@ -41,8 +40,8 @@ impl Uplink {
         self.unanswered.saturating_sub(1) / ATTEMPTS
     }
 
-    /// Sends a keepalive if one is due. A host that hears no leader asks more often.
-    pub(super) fn tick(&mut self, is_degraded: bool, state: &ClusterState, ctx: &mut Context<'_>) {
+    /// Returns the voter to which a keepalive is due. A host that hears no leader asks more often.
+    pub(super) fn tick(&mut self, is_degraded: bool, state: &ClusterState, ctx: &Context<'_>) -> Option<NodeId> {
         let now = ctx.now.time;
         let link = self.target.map(|voter| ctx.link(voter)).unwrap_or_default();
         let pause = match self.unanswered {
@@ -52,7 +51,7 @@ impl Uplink {
         };
         let is_voter = self.target.is_some_and(|voter| state.is_voter(voter));
         if is_voter && self.sent_at.is_some_and(|sent_at| now.since(sent_at) < pause) {
-            return;
+            return None;
         }
         // A transfer can fill the queue of the link, which then drops keepalives.
         let is_excused = self.is_connected && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
@@ -62,10 +61,9 @@ impl Uplink {
             self.target = self.next_voter(state, ctx.node);
             self.is_connected = false;
         }
-        let Some(voter) = self.target else { return };
         self.unanswered += usize::from(!is_excused);
         self.sent_at = Some(now);
-        SiteMessage::Keepalive.send(voter, ctx);
+        self.target
     }
 
     /// Each ship has an order of its own, which spreads the ships. Subscribers come first, because the same connection then carries configs.

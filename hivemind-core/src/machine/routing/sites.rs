@@ -6,7 +6,6 @@ use crate::ids::NodeId;
 use crate::machine::Machine;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::sites::{self, LeaderContact, SiteMessage};
-use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
     pub(crate) fn check_sites(&mut self) {
@@ -17,13 +16,14 @@ impl Machine {
             heard_at: self.condition_monitor.last_leader_contact(),
             is_degraded,
         };
-        let cut_off = self.sites.tick(leader, log.cluster_state(), &mut context!(self));
+        let verdicts = |ctx: &Context<'_>| self.membership.verdicts(ctx);
+        let marks = self.sites.tick(leader, verdicts, log.cluster_state(), &mut context!(self));
         self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
         self.views.set_home_voters(self.sites.home_voters(self.node()));
         self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
         self.adopt_reach();
-        for node in cut_off {
-            self.propose(ControlOperation::MarkCutOff { node }, ProposalOrigin::Node);
+        for mark in marks {
+            self.propose(mark, ProposalOrigin::Node);
         }
     }
 
