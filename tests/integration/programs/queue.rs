@@ -60,11 +60,11 @@ fn client_of(host: &Host) -> RegionClient {
 async fn ten_thousand_events_arrive_once_and_in_order_although_their_host_was_offline_and_killed() {
     let (voter, voter_daemon) = Host::first_voter();
     let host = Host::new();
-    host.join(&["--regions", "aboard", &voter.create_token(&["--regions", "aboard"])], "ship1").success();
+    host.join(&["--regions", "aboard", &voter.create_token(&["--regions", "aboard", "--grant", "write aboard/*"])], "ship1").success();
     let daemon = host.start_daemon();
     run(&voter, "region create aboard --voters 1").success();
     host.poll(&["region", "show", "aboard"], |region: &Region| region.ready);
-    run(&host, "stream create --region aboard engine").success();
+    run(&voter, "stream create --region aboard engine").success();
     voter_daemon.kill();
 
     let numbers: Vec<String> = (1..=10_000).map(|number| number.to_string()).collect();
