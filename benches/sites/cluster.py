@@ -6,6 +6,7 @@ import json
 import socket
 import struct
 import subprocess
+import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -18,6 +19,7 @@ Item = TypeVar("Item")
 Result = TypeVar("Result")
 # The region with a voter in each site ashore.
 REGION = "eu"
+SETUP_RETRIES = 10
 
 
 def in_parallel(action: Callable[[Item], Result], items: Iterable[Item]) -> list[Result]:
@@ -51,18 +53,31 @@ class Host(Namespace):
         with self.entered():
             return subprocess.run(command, capture_output=True, text=True, check=True, timeout=180).stdout
 
+    def insist(self, *arguments: str) -> str:
+        """Repeats a command of the setup, because a busy machine can cost the cluster its leader."""
+        for _ in range(SETUP_RETRIES):
+            try:
+                return self.tool(*arguments)
+            except subprocess.CalledProcessError as error:
+                if "exists already" in error.stderr:
+                    return ""
+                time.sleep(1)
+        return self.tool(*arguments)
+
     def set_up(self, first: "Host") -> None:
         options = [*self.options, "--roles", ",".join(self.roles)]
         if self is first:
             options.remove("--voter")
             self.tool("init", *options, *self.settings)
         else:
-            self.tool("join", first.tool("token", "create", *options, *self.grants).strip(), *options, *self.settings)
+            self.insist("join", first.insist("token", "create", *options, *self.grants).strip(), *options, *self.settings)
         self.start()
 
     def start(self) -> None:
+        command = [str(PROGRAMS / "hivemind-node"), "--config", str(self.folder / "node.toml")]
         with open(self.folder / "log", "a") as log, self.entered():
-            self.process = subprocess.Popen([PROGRAMS / "hivemind-node", "--config", self.folder / "node.toml"], stdout=log, stderr=log)
+            # Linux shares a busy CPU by session. In this one, the daemons would delay the thread that passes their packets on.
+            self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
         wait_until(f"{self.name} is a member", lambda: self.api("status")["phase"] == "member")
 
     def kill(self) -> None:
@@ -154,10 +169,10 @@ class Cluster:
         wait_until("the first voter leads", lambda: self.first.api("status").get("leader"))
         # The ships begin, because they take the longest.
         in_parallel(lambda host: host.set_up(self.first), [host for host in reversed(self.hosts.values()) if host is not self.first])
-        self.first.tool("stream", "create", "readings")
-        self.first.tool("region", "create", REGION)
+        self.first.insist("stream", "create", "readings")
+        self.first.insist("region", "create", REGION)
         for ship in self.ships:
-            self.first.tool("region", "create", ship.name, "--voters", "3" if len(ship.hosts) >= 3 else "1")
+            self.first.insist("region", "create", ship.name, "--voters", "3" if len(ship.hosts) >= 3 else "1")
         wait_until("the votes are spread", self.are_votes_spread)
 
     def members(self, site: Site) -> list[Any]:

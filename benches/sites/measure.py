@@ -173,7 +173,7 @@ def outages(cluster: Cluster, options: Options) -> Figures:
     """Each one cuts a site off, or crashes a host that may vote. Many last long enough for its votes to move."""
     chance = random.Random(options.seed)
     candidates = [host for host in cluster.hosts.values() if "--voter" in host.options]
-    cluster.first.tool("timing", "--release-after", "5s", "--replace-after", "5s")
+    cluster.first.insist("timing", "--release-after", "5s", "--replace-after", "5s")
     for _ in range(options.outages):
         seconds = chance.uniform(2, 14)
         if chance.random() < 0.5:
@@ -185,7 +185,7 @@ def outages(cluster: Cluster, options: Options) -> Figures:
             time.sleep(seconds)
             victim.start()
         time.sleep(2)
-    wait_until("the times are reset", lambda: cluster.first.tool("timing", "--release-after", "15s", "--replace-after", "30s"))
+    cluster.first.insist("timing", "--release-after", "15s", "--replace-after", "30s")
     seconds = wait_until("the votes are spread again", cluster.are_votes_spread, 400)
     yield f"after {options.outages} random outages, each group has a vote in each site again: {seconds:.0f} s", True
     for site in cluster.ashore:
@@ -210,7 +210,7 @@ def caught(figures: Figures) -> Figures:
     try:
         yield from figures
     except subprocess.CalledProcessError as error:
-        yield f"{error.cmd[2:4]}: {error.stderr}", False
+        yield f"{' '.join(error.cmd[2:4])}: {error.stderr}", False
     except (OSError, subprocess.SubprocessError) as error:
         yield str(error), False
 
