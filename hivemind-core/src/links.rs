@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use crate::ids::{NodeId, PublicKey};
 use crate::settings::Settings;
 use crate::time::Time;
+use crate::wire::timing::Timing;
 
 /// The maximum number of links to remember.
 const MAX_LINKS: usize = 16_384;
@@ -20,6 +21,16 @@ pub(crate) const LARGE_BODY: usize = 8 << 10;
 /// The time between two keepalives of a ship: 25 s by default. Many NATs forget a mapping after 30 s.
 pub(crate) fn ship_keepalive_interval(settings: &Settings) -> Duration {
     settings.membership.keepalive_interval * 5
+}
+
+/// A neighborhood of a site ashore is cut off after three missing keepalives, one review, and the time for which each host may pause.
+pub(crate) fn neighborhood_patience(settings: &Settings) -> Duration {
+    settings.membership.keepalive_interval * 3 + review_interval(settings) + Timing::of(settings).down_after
+}
+
+/// The time between two searches of the leader for sites that are cut off.
+pub(crate) fn review_interval(settings: &Settings) -> Duration {
+    settings.membership.keepalive_interval / 2
 }
 
 /// The way to one member. Without a report, it is fast and idle.

@@ -22,6 +22,7 @@ use crate::context::Context;
 use crate::frame::{Channel, LeaderHeartbeat};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
+use crate::links::neighborhood_patience;
 use crate::message::{MembershipMessage, Message};
 use crate::raft::pending_timer::PendingTimer;
 use crate::time::Time;
@@ -358,7 +359,9 @@ impl Leader {
     }
 
     fn steady_members(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
-        self.uptimes.steady(ctx.settings.control.replace_after, self.follower_health.demoted_at(), ctx.now.time)
+        // A site may have been cut off for some time before it is marked.
+        let limit = ctx.settings.control.replace_after + neighborhood_patience(ctx.settings);
+        self.uptimes.steady(limit, self.follower_health.demoted_at(), ctx.now.time)
     }
 
     fn voter_planner<'a>(&'a self, failed: &BTreeSet<NodeId>, group: &'a ControlGroup, ctx: &Context<'_>) -> Option<VoterPlanner<'a>> {

@@ -1,7 +1,7 @@
 //! Measures for how long possible voters have been up in their sites.
 //!
-//! A member is *steady* after `replace_after`. Only then does it take the vote of a running voter, so a site whose link comes and goes gets
-//! none. Each leader starts at zero.
+//! A member is *steady* if it has certainly been up for `replace_after`. Only then does it take the vote of a running voter, so a site whose
+//! link comes and goes gets none. Each leader starts at zero.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::time::Time;
 use crate::wire::site::Location;
 
 /// A member that was up, but did not follow the log, waits this many times as long.
-const LAGGING_FACTOR: u32 = 20;
+const LAGGING_FACTOR: u32 = 12;
 
 #[derive(Debug)]
 struct Uptime {

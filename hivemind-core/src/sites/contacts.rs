@@ -10,7 +10,7 @@ use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId};
-use crate::links::ship_keepalive_interval;
+use crate::links::{neighborhood_patience, review_interval, ship_keepalive_interval};
 use crate::message::{EventsMessage, Message};
 use crate::settings::Settings;
 use crate::time::Time;
@@ -46,15 +46,6 @@ pub(super) struct Contacts {
 /// A host of a ship is cut off if its keepalive is 90 s late, by default.
 fn ship_patience(settings: &Settings) -> Duration {
     ship_keepalive_interval(settings) + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
-}
-
-/// Any other neighborhood with a site is cut off after three missing keepalives, one review, and the time for which each host may pause.
-fn neighborhood_patience(settings: &Settings) -> Duration {
-    settings.membership.keepalive_interval * 3 + review_interval(settings) + Timing::of(settings).down_after
-}
-
-fn review_interval(settings: &Settings) -> Duration {
-    settings.membership.keepalive_interval / 2
 }
 
 impl Contacts {

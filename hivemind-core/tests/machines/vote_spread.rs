@@ -75,7 +75,7 @@ fn after_twenty_outages_writes_go_on_without_any_one_site() {
     let mut net = cluster(["a1", "a2", "a3"]);
     start(&mut net, &["b1", "b2", "c1"], NodeKind::RegionVoter);
     assert!(put(&mut net, "a1", "first"));
-    net.run(seconds(40));
+    net.run(seconds(65));
     assert_eq!(sites(&net), ["abc", "abc"]);
     let mut rng = Rng::new(49);
     let mut seen = BTreeSet::new();
@@ -85,11 +85,11 @@ fn after_twenty_outages_writes_go_on_without_any_one_site() {
         outage(&mut net, site, true);
         net.run(seconds(5 + rng.next() % 80));
         outage(&mut net, site, false);
-        net.run(seconds(15 + rng.next() % 40));
+        net.run(seconds(15 + rng.next() % 60));
         seen.extend(sites(&net));
     }
     assert!(seen.len() > 1, "no vote has moved");
-    net.run(seconds(90));
+    net.run(seconds(100));
     for (site, writer) in SITES.into_iter().zip(["b2", "c1", "a3"]) {
         assert_eq!(sites(&net), ["abc", "abc"]);
         switch_off(&mut net, site, true);
@@ -97,7 +97,7 @@ fn after_twenty_outages_writes_go_on_without_any_one_site() {
         commit(&mut net, writer, ControlOperation::SetDrained { key: keys_of(writer).0, is_drained: true, reason: None });
         assert!(put_into(&mut net, writer, GLOBAL, site) && put(&mut net, writer, site), "without {site}");
         switch_off(&mut net, site, false);
-        net.run(seconds(60));
+        net.run(seconds(20));
     }
     assert_eq!(keys(&mut net, "a1").unwrap(), ["a", "b", "c", "first"]);
 }
@@ -109,7 +109,7 @@ fn a_short_outage_moves_no_vote_and_a_short_return_gets_none() {
     let expect_no_move = |net: &mut Network, is_cut, time| {
         let before = votes(net);
         net.cut_site("c", is_cut);
-        net.run_checked(seconds(time), |net| assert_eq!(votes(net), before));
+        net.run_checked(seconds(time), |net| assert_eq!(votes(net), before, "at {:?}, cut: {is_cut}", net.now));
     };
     expect_no_move(&mut net, true, 25);
     expect_no_move(&mut net, false, 40);
@@ -121,7 +121,7 @@ fn a_short_outage_moves_no_vote_and_a_short_return_gets_none() {
         expect_no_move(&mut net, true, 40);
     }
     net.cut_site("c", false);
-    net.run(seconds(60));
+    net.run(seconds(80));
     assert_eq!(sites(&net), ["abc", "abc"]);
 }
 
@@ -131,7 +131,7 @@ fn the_spread_respects_the_decisions_of_operators() {
     let pinned = ["a2", "a3"].map(|name| net.node(name));
     pinned.into_iter().for_each(|node| commit(&mut net, "a1", ControlOperation::AddVoter { node }));
     start(&mut net, &["b1"], NodeKind::Voter);
-    net.run(seconds(75));
+    net.run(seconds(120));
     let node = net.node("b1");
     assert_eq!(votes(&net)[0], BTreeSet::from([pinned[0], pinned[1], node]), "only the leader could go");
     commit(&mut net, "a2", ControlOperation::RemoveVoter { node });
@@ -153,7 +153,7 @@ fn the_leader_of_a_region_moves_on_request_and_returns_to_its_site() {
         }
     }
     commit(&mut net, "a1", ControlOperation::SetLeaderSite { region: eu(), site: SiteName::new("d").ok() });
-    net.run(seconds(40));
+    net.run(seconds(65));
     assert_eq!(net.survey("a1")[&group].leader(), Some(net.node("d1")), "the site gets a vote first");
     net.kill("d1");
     net.run(seconds(5));
