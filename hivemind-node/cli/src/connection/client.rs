@@ -125,21 +125,28 @@ impl ApiClient {
     }
 
     /// Like [`write`](Self::write), but after a lost response it waits for the node to restart. Only that node knows what it has received.
-    pub(crate) async fn write_across_restart<T: DeserializeOwned + Send>(&self, request: ApiRequest) -> Result<T, CliError> {
+    /// If the node `has_answered` before, it also waits if there is no connection.
+    pub(crate) async fn write_across_restart<T: DeserializeOwned + Send>(
+        &self,
+        request: ApiRequest,
+        has_answered: bool,
+    ) -> Result<T, CliError> {
         let request = request.idempotency_key(random_id()?);
-        let unknown = match self.fetch(request.clone(), Effect::Action).await {
-            Err(error @ CliError::ResultUnknown(_)) => error,
-            result => return result,
-        };
-        let lost = Instant::now();
-        while lost.elapsed() < RESTART_PATIENCE {
+        let mut result: Result<T, CliError> = self.fetch(request.clone(), Effect::Action).await;
+        let first_result = Instant::now();
+        loop {
+            let is_unknown = matches!(result, Err(CliError::ResultUnknown(_)));
+            let is_away = has_answered && matches!(result, Err(CliError::NoAnswer(_)));
+            if !(is_unknown || is_away) || first_result.elapsed() >= RESTART_PATIENCE {
+                return result;
+            }
             sleep(RESTART_POLL).await;
-            // An error says nothing about the first attempt.
-            if let Ok(response) = self.fetch(request.clone(), Effect::Action).await {
-                return Ok(response);
+            let next: Result<T, CliError> = self.fetch(request.clone(), Effect::Action).await;
+            // An error says nothing about an earlier attempt.
+            if next.is_ok() || !is_unknown {
+                result = next;
             }
         }
-        Err(unknown)
     }
 
     /// Sends a change of regions, streams or consumers, which cannot be repeated.

@@ -1,5 +1,6 @@
 //! `hivemind stream`: creates streams, and writes and reads their records.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
@@ -273,7 +274,10 @@ fn mention_queue(error: CliError) -> CliError {
 /// Queues each line of standard input as an event.
 async fn queue(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
     let path = format!("/api/v1/host/queue/{stream}");
-    let write = async |lines: &[Vec<u8>]| client.write_across_restart::<EventCount>(request_for(&path, subject, lines)).await;
+    let has_answered = Cell::new(false);
+    let write = async |lines: &[Vec<u8>]| {
+        client.write_across_restart::<EventCount>(request_for(&path, subject, lines), has_answered.replace(true)).await
+    };
     let (count, _) = send_input("queued", write).await?;
     printer.result(&EventCount::new(count as u64), |_| format!("queued {} for {stream}\n", events_text(count as u64)))
 }

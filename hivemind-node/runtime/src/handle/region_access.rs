@@ -300,7 +300,10 @@ async fn ask_voters(
     let is_linearizable = consistency == Consistency::Latest;
     let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode_exact(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
-    node.table_copies.silence.note_answer(client.region());
+    // On a ship, the node itself ends a wait without news, so that answer proves no contact.
+    if matches!(query, RegionQuery::Newest { .. } | RegionQuery::Records { wait: false, .. }) {
+        node.table_copies.silence.note_answer(client.region());
+    }
     match codec::decode::<RegionAnswer, MAX_ANSWER_BYTES>(&answer) {
         // The voter has waited for the stream, and the reader will ask again.
         Ok(missing @ RegionAnswer::Refused(RegionError::NoSuchStream { .. })) if waits_for_stream_aboard(node, query) => Ok(missing),

@@ -260,7 +260,10 @@ impl Follower {
         let counter = entries.counter;
         let entry = entries.followed(&self.id, self.number).ok_or(End::NotNeeded)?;
         entry.contact = Contact::Answered(Instant::now());
-        entry.updated = now;
+        // On a ship, a wait also ends without news while the link is down.
+        if received.has_gap || !received.records.is_empty() || !self.copies.silence.is_silent(&self.id.region) {
+            entry.updated = now;
+        }
         let mut has_changed = false;
         if let Some(mut copy) = self.next_copy.take() {
             for record in &received.records {
