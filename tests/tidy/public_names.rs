@@ -12,6 +12,7 @@ const ROOT: &str = "
     InstalledRole IntoSections JoinError JoinToken LeaveReason MemberInfo MembershipError Node NodeBuilder NodeHandle NodeId
     NodeName NodePublishError NodeStartError NodeStatus Phase Position Publisher ReadError RegionName RegionNameError Role RoleContext RoleReport RoleSpec
     RoleStatus Section SectionError SectionKind Seed SeedError Seq Service ServiceInstance ServiceSection Services Settings Status
+    Location OtherSiteError SiteName SiteNameError
     StopReason Timing TokenError TokenFileError TransportStats Validity View ViewChanges client runs testing
 ";
 

@@ -15,6 +15,7 @@ use super::feature::{self, FeatureName, MAX_LACKING};
 use super::grants::Grants;
 use super::member_info::{MAX_ROLES, RoleSpec, SignedJoin};
 use super::region::{MAX_REGION_VOTERS, RegionName};
+use super::site::SiteName;
 use crate::ids::{Digest256, GroupId, Index, NodeId, NodeName, Position, ProposalId, PublicKey, SectionKind};
 use crate::time::Timestamp;
 
@@ -504,7 +505,21 @@ pub enum Refusal {
     RegionSize,
 }
 
+/// The released [`Refusal`] cannot get a variant, so this text is part of the protocol.
+const FIXED_SITE_REASON: &str = "this host is admitted only for the site ";
+
 impl Refusal {
+    /// The refusal of any other site, for a host whose site is fixed.
+    pub fn site_is_fixed(site: &SiteName) -> Refusal {
+        Refusal::Invalid { reason: format!("{FIXED_SITE_REASON}{site}") }
+    }
+
+    /// The site, if this refusal comes from [`Refusal::site_is_fixed`].
+    pub fn fixed_site(&self) -> Option<SiteName> {
+        let Refusal::Invalid { reason } = self else { return None };
+        SiteName::new(reason.strip_prefix(FIXED_SITE_REASON)?).ok()
+    }
+
     /// Whether the refusal describes a temporary condition of the leader. The leader then did not look into the log,
     /// which may contain an earlier copy of the proposal.
     pub fn is_temporary(&self) -> bool {

@@ -9,14 +9,11 @@ use std::str::FromStr;
 use smol_str::SmolStr;
 use thiserror::Error;
 
-use super::command::Refusal;
 use super::feature::FeatureName;
 use crate::ids::{NodeName, SectionKind};
 
 const SITE_PREFIX: &str = "_in_";
 const BEHIND_NAT: &str = "_behind_nat";
-/// The released [`Refusal`] cannot get a variant, so this text is part of the protocol.
-const FIXED_SITE_REASON: &str = "this host is admitted only for the site ";
 
 /// The name of a site: a DNS label of up to [`SiteName::MAX_LEN`] characters, in lower case.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -106,19 +103,6 @@ impl FeatureName {
     /// Whether this name is a part of a [`Location`]. Lists of features leave it out, and it cannot be enabled.
     pub fn declares_location(&self) -> bool {
         self.as_str().starts_with(SITE_PREFIX) || self.as_str() == BEHIND_NAT
-    }
-}
-
-impl Refusal {
-    /// The refusal of any other site, for a host whose site is fixed.
-    pub fn site_is_fixed(site: &SiteName) -> Refusal {
-        Refusal::Invalid { reason: format!("{FIXED_SITE_REASON}{site}") }
-    }
-
-    /// The site, if this refusal comes from [`Refusal::site_is_fixed`].
-    pub fn fixed_site(&self) -> Option<SiteName> {
-        let Refusal::Invalid { reason } = self else { return None };
-        SiteName::new(reason.strip_prefix(FIXED_SITE_REASON)?).ok()
     }
 }
 
