@@ -26,7 +26,7 @@ fn start(host: &Host, address: &str) -> Process {
 
 fn join(voter: &Host, name: &str, roles: &str, options: &str) -> Host {
     let host = Host::new();
-    let arguments = format!("{} --roles {roles} {options}", voter.create_token(&["--roles", roles]));
+    let arguments = format!("{} --roles {roles} {options}", voter.create_token(&["--roles", roles, "--grant", "write global/registry"]));
     host.join(&Vec::from_iter(arguments.split(' ')), name).success();
     host
 }
