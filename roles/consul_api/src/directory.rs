@@ -64,6 +64,10 @@ impl Host {
     /// A host of the view, with what the catalog has for it.
     pub(crate) fn new(view: &View, node: NodeId, catalog: Option<&CatalogHost>) -> Option<Host> {
         let member = view.cluster_state.host(node);
+        // Such a machine has nothing but its private address.
+        if node.is_outside() && catalog.is_some_and(|host| host.placement.is_on_other_ship) {
+            return None;
+        }
         let placement = member.map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
         let peer = member.and_then(|member| member.addresses.iter().find(|peer| !placement.withholds(peer.ip())));
         let mut host = Host {
