@@ -157,12 +157,12 @@ impl Follower<'_> {
     }
 
     fn record_reachability(&self, old: &View, new: &View, now: Timestamp) {
-        // A member that was removed also leaves the set, but it does not answer again.
+        // A member that was removed or marked as cut off also leaves the set, but it does not answer again.
         let members = new.unreachable.iter().chain(old.unreachable.iter()).filter(|node| new.member(**node).is_some());
         for &node in members {
             if old.is_reachable(node) {
                 self.history.add(now, Fact::Unreachable(self.names.member_ref(node)));
-            } else if new.is_reachable(node) {
+            } else if new.is_reachable(node) && !(new.cluster_state.is_cut_off(node) && new.has_failed(node)) {
                 self.history.add(now, Fact::Reachable(self.names.member_ref(node)));
             }
         }
