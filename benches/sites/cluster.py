@@ -36,6 +36,9 @@ class Host(Namespace):
         self.name = f"{site}{number}"
         self.address = router.connect(self, number)
         self.folder = parent / self.name
+        self.credential = parent / "admin-credential"
+        # A host that has lost its vote needs these options to change the cluster.
+        self.as_admin = ["--credential-file", str(self.credential)]
         self.process: subprocess.Popen[bytes] | None = None
         self.roles = ["host"]
         # The options of both its token and `join`, of only the token, and of only `join`.
@@ -68,9 +71,11 @@ class Host(Namespace):
         options = [*self.options, "--roles", ",".join(self.roles)]
         if self is first:
             options.remove("--voter")
-            self.tool("init", *options, *self.settings)
+            self.credential.touch(mode=0o600)
+            self.credential.write_text(self.tool("init", *options, *self.settings).splitlines()[0])
         else:
-            self.insist("join", first.insist("token", "create", *options, *self.grants).strip(), *options, *self.settings)
+            token = first.insist("token", "create", *self.as_admin, *options, *self.grants)
+            self.insist("join", token.strip(), *options, *self.settings)
         self.start()
 
     def start(self) -> None:
@@ -170,9 +175,9 @@ class Cluster:
         # The ships begin, because they take the longest.
         in_parallel(lambda host: host.set_up(self.first), [host for host in reversed(self.hosts.values()) if host is not self.first])
         self.first.insist("stream", "create", "readings")
-        self.first.insist("region", "create", REGION)
+        self.first.insist("region", "create", *self.first.as_admin, REGION)
         for ship in self.ships:
-            self.first.insist("region", "create", ship.name, "--voters", "3" if len(ship.hosts) >= 3 else "1")
+            self.first.insist("region", "create", *self.first.as_admin, ship.name, "--voters", "3" if len(ship.hosts) >= 3 else "1")
         wait_until("the votes are spread", self.are_votes_spread)
 
     def members(self, site: Site) -> list[Any]:

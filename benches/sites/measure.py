@@ -147,7 +147,7 @@ def queue(cluster: Cluster, options: Options) -> Figures:
         page = cluster.first.api(path)
         while page["records"]:
             texts += [record["text"] for record in page["records"]]
-            page = cluster.first.api(f"{path}&after={page['next']}")
+            page = cluster.first.api(f"{path}&from={page['next']}")
         return texts
 
     # The host probably lacks the confirmation of these first events, and sends them again.
@@ -163,7 +163,7 @@ def queue(cluster: Cluster, options: Options) -> Figures:
 
 
 def write_to_all_groups(host: Host) -> bool:
-    host.tool("token", "create")
+    host.tool("token", "create", *host.as_admin)
     for region in ("global", REGION):
         host.tool("kv", "set", "--region", region, "probe", host.name)
     return True
@@ -173,7 +173,7 @@ def outages(cluster: Cluster, options: Options) -> Figures:
     """Each one cuts a site off, or crashes a host that may vote. Many last long enough for its votes to move."""
     chance = random.Random(options.seed)
     candidates = [host for host in cluster.hosts.values() if "--voter" in host.options]
-    cluster.first.insist("timing", "--release-after", "5s", "--replace-after", "5s")
+    cluster.first.insist("timing", *cluster.first.as_admin, "--release-after", "5s", "--replace-after", "5s")
     for _ in range(options.outages):
         seconds = chance.uniform(2, 14)
         if chance.random() < 0.5:
@@ -185,7 +185,7 @@ def outages(cluster: Cluster, options: Options) -> Figures:
             time.sleep(seconds)
             victim.start()
         time.sleep(2)
-    cluster.first.insist("timing", "--release-after", "15s", "--replace-after", "30s")
+    cluster.first.insist("timing", *cluster.first.as_admin, "--release-after", "15s", "--replace-after", "30s")
     seconds = wait_until("the votes are spread again", cluster.are_votes_spread, 400)
     yield f"after {options.outages} random outages, each group has a vote in each site again: {seconds:.0f} s", True
     for site in cluster.ashore:
