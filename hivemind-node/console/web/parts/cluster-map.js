@@ -36,7 +36,9 @@ export function clusterMap(hosts, leader) {
   const sites = sitesOf(hosts);
   const neighborhoods = neighborhoodsOf(hosts);
   if (hosts.length > MAX_NAMED) {
-    const notUp = hosts.filter(({ state }) => state !== "up").toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state));
+    const notUp = hosts
+      .filter(({ state }) => state !== "up")
+      .toSorted((a, b) => HOST_STATES.indexOf(a.state) - HOST_STATES.indexOf(b.state));
     const rest = sites.length > 0 ? blocksOfSites(sites) : group(count(neighborhoods.length, "neighborhood"), blocks(hosts));
     return h("div.map", {}, group("Voters", hosts.filter(isVoter).map(cell)), group("Not up", notUp.slice(0, 20).map(cell)), rest);
   }
