@@ -3,6 +3,7 @@
 import argparse
 import json
 import os
+import select
 import socket
 import statistics
 import sys
@@ -11,7 +12,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-from systems import DNS_NODE, DNS_PORT, VOTERS, Consul, Hivemind, Serf, System, name
+from systems import DNS_NODE, DNS_PORT, PEER_PORT, VOTERS, Consul, Hivemind, Serf, System, name
 
 from clusters import run, until
 
@@ -19,6 +20,7 @@ Samples = dict[str, list[float]]
 SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "Serf": Serf, "Consul": Consul}
 TIMEOUT = 150
 BYTES = "idle: IP bytes a second, mean of all nodes"
+ETHER_TYPE_IP = 0x0800
 # The first word of a row is its scenario.
 SIMULATED = {
     "join known to all, s": "visible_to_all",
@@ -46,6 +48,20 @@ def sent_bytes() -> int:
     return int(values[names.index("OutOctets")])
 
 
+def bytes_of_servers(system: System, seconds: int) -> int:
+    """Waits, and counts the IP bytes from the peer ports of the voters and the DNS server."""
+    count = 0
+    end = time.monotonic() + seconds
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETHER_TYPE_IP)) as capture:
+        while time.monotonic() < end:
+            system.wait(0.01)
+            while select.select([capture], [], [], 0)[0]:
+                packet = capture.recv(1 << 16)
+                if PEER_PORT <= int.from_bytes(packet[20:22], "big") <= PEER_PORT + DNS_NODE:
+                    count += len(packet)
+    return count
+
+
 def resolves(system: System, node: int) -> bool:
     question = b"".join(bytes([len(label)]) + label.encode() for label in f"{name(node)}.{system.zone}.".split("."))
     with socket.socket(type=socket.SOCK_DGRAM) as client:
@@ -57,12 +73,14 @@ def resolves(system: System, node: int) -> bool:
 def measure_idle(system: System, seconds: int) -> Samples:
     hosts = [process.pid for node, process in system.processes.items() if node > DNS_NODE]
     used, sent = [processor_seconds(pid) for pid in hosts], sent_bytes()
-    system.wait(seconds)
+    of_servers = bytes_of_servers(system, seconds)
+    of_all = sent_bytes() - sent
     return {
         "idle host: CPU, % of a core": [(processor_seconds(pid) - old) * 100 / seconds for pid, old in zip(hosts, used, strict=True)],
         "idle host: resident memory, MB": [megabytes(pid, "Rss") for pid in hosts],
         "idle host: proportional memory, MB": [megabytes(pid, "Pss") for pid in hosts],
-        BYTES: [(sent_bytes() - sent) / seconds / len(system.processes)],
+        BYTES: [of_all / seconds / len(system.processes)],
+        "idle: IP bytes a second, mean of the plain hosts": [(of_all - of_servers) / seconds / len(hosts)],
     }
 
 
