@@ -155,7 +155,7 @@ def queue(cluster: Cluster, options: Options) -> Figures:
     host.kill()
     host.start()
     # Repeated events would arrive before this one.
-    host.tool("stream", "append", "readings", host.name, "end", "--queue")
+    host.api("host/queue/readings", {"records": [{"subject": host.name, "text": "end"}]})
     wait_until("the last event has arrived", lambda: "end" in arrived())
     texts = arrived()[:-1]
     result = "all arrive once, in order" if texts == events else f"{len(texts)} arrive, {len(set(texts))} different ones"
