@@ -134,7 +134,7 @@ impl KeyClient<'_> {
         let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
         let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
         let state = &view.cluster_state;
-        let is_only_cut_off = |node| state.is_cut_off(node) && state.local_region(self.region.region(), node).is_some();
+        let is_only_cut_off = |node| state.may_run_in_its_site(node) && state.local_region(self.region.region(), node).is_some();
         let tie = member
             .filter(|member| !state.has_failed(member.node) || is_only_cut_off(member.node))
             .map(|member| MemberTie::new(member.node, &view.cluster_state));

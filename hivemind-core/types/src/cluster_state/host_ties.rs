@@ -119,7 +119,7 @@ impl ClusterState {
 
     /// Like [`ClusterState::holds_ties_of`], for what the site of the host uses. That lasts for as long as the host is only cut off.
     pub fn holds_local_ties_of(&self, name: &NodeName) -> bool {
-        self.holds_ties_of(name) || self.member_by_name(name).is_some_and(|member| self.is_cut_off(member.node))
+        self.holds_ties_of(name) || self.member_by_name(name).is_some_and(|member| self.may_run_in_its_site(member.node))
     }
 
     /// Whether a host runs, or has not been down for long. Only for a complete state.

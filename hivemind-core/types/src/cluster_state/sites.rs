@@ -55,9 +55,15 @@ impl ClusterState {
         self.restarting.get(&node) == Some(&CUT_OFF)
     }
 
-    /// Like [`ClusterState::has_failed`], but a member that is only cut off has not failed for an `observer` in its own site.
+    /// Whether a member has a mark that does not count in its own site: it is only cut off, or on a ship. There it may be repaired weeks
+    /// before it can lift the mark.
+    pub fn may_run_in_its_site(&self, node: NodeId) -> bool {
+        self.is_cut_off(node) || (self.has_failed(node) && self.is_aboard(node))
+    }
+
+    /// Like [`ClusterState::has_failed`], but false if the member [may run](Self::may_run_in_its_site) in the site of `observer`.
     pub fn has_failed_for(&self, node: NodeId, observer: NodeId) -> bool {
         let is_in_same_site = || self.site_of(node).is_some_and(|site| self.site_of(observer) == Some(site));
-        self.has_failed(node) && !(self.is_cut_off(node) && is_in_same_site())
+        self.has_failed(node) && !(self.may_run_in_its_site(node) && is_in_same_site())
     }
 }

@@ -40,7 +40,8 @@ impl DownHostChecker {
 }
 
 fn fault(before: &View, view: &View, node: NodeId) -> Option<&'static str> {
-    let is_down = view.has_failed(node) || (view.cluster_state.absent_by_id().contains_key(&node) && !view.cluster_state.is_cut_off(node));
+    let is_down =
+        view.has_failed(node) || (view.cluster_state.absent_by_id().contains_key(&node) && !view.cluster_state.may_run_in_its_site(node));
     let is_kept = view.last_configs().contains_key(&node);
     if !is_down {
         return is_kept.then_some("is not down, but has a last config");

@@ -118,5 +118,5 @@ pub fn is_site_local(address: IpAddr) -> bool {
 
 /// Whether a host is listed as down. A host that is only cut off from the voters is not down in its own site.
 pub fn is_absent(view: &View, node: NodeId) -> bool {
-    view.cluster_state.absent_by_id().contains_key(&node) && (view.has_failed(node) || !view.cluster_state.is_cut_off(node))
+    view.cluster_state.absent_by_id().contains_key(&node) && (view.has_failed(node) || !view.cluster_state.may_run_in_its_site(node))
 }
