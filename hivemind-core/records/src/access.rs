@@ -340,7 +340,7 @@ impl AccessRules {
         }
     }
 
-    /// A new tie in place of one that only its site has kept. It also lasts if the region gets a voter in another site.
+    /// Replaces a tie that only its site has kept. The new tie also lasts if the region gets a voter in another site.
     pub(crate) fn renewed(&self, tie: MemberTie) -> Option<MemberTie> {
         let state = self.cluster_state.as_ref().filter(|state| state.is_full() && self.position > tie.since)?;
         let host = tie.local_host(&self.region, state)?;

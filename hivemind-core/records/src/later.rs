@@ -326,7 +326,7 @@ pub enum LaterQuery {
     OwnEvent(Subject),
     /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and the next ones need the feature `sites`.
     Queues,
-    /// The revision that divides the records of a stream into those that arrived before a time, and the others. Answered with
+    /// The revision that divides the records of a stream by their arrival before or after a time. Answered with
     /// [`LaterAnswer::Revision`].
     RevisionBefore(StreamName, Timestamp),
     /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. Answered with [`LaterAnswer::OwnSessions`].

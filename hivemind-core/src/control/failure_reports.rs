@@ -28,7 +28,7 @@
 //! and the rate of removals is limited. Only the neighborhoods of the same site count here.
 //!
 //! # Sites
-//! A member with a site fails only if a host of that site is among the reporters. Other sites cannot tell its failure from that of a link.
+//! A member with a site fails only if a host of that site is among the reporters. Other sites cannot tell a failed host from a failed link.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

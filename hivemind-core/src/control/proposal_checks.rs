@@ -41,7 +41,7 @@ fn location_refusal(command: &ControlOperation) -> Option<Refusal> {
         _ => true,
     };
     (!is_valid)
-        .then(|| Refusal::Invalid { reason: "the name of a feature is reserved for sites; choose one that starts with a letter".into() })
+        .then(|| Refusal::Invalid { reason: "the name of a feature is reserved for sites; choose a name that starts with a letter".into() })
 }
 
 /// Checks a hold on a feature, or the enabling of one. Older voters apply both commands without this rule, so only the leader checks it.

@@ -132,7 +132,7 @@ impl VoterPlanner<'_> {
         self.spread(voters.iter().copied()).best_move(leader_first.copied().filter(|node| self.is_movable(*node)), candidates)
     }
 
-    /// The next step of the wanted move. It waits while any voter is in doubt, because the group may need the one that would go.
+    /// The next step of the wanted move. It waits while any voter is in doubt, because the group may need the departing voter.
     fn move_vote(&self, voters: &BTreeSet<NodeId>, learners: &BTreeSet<NodeId>) -> Option<Step> {
         let is_sound = |node: &NodeId| {
             self.steady.contains(node)

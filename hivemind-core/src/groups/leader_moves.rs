@@ -23,7 +23,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// The regions that prefer a site for their leader.
 #[derive(Debug, Default)]
 pub(super) struct LeaderPreferences {
-    /// The voters in that site, without those that restart.
+    /// The voters in that site, unless they are restarting.
     voters: BTreeMap<GroupId, BTreeSet<NodeId>>,
     /// When this node asks for leadership next.
     due: BTreeMap<GroupId, Time>,

@@ -83,7 +83,7 @@ impl View {
         self.cluster_state.local.last_configs = configs;
     }
 
-    /// Whether this node can reach a member. A subscriber also knows that of other sites, and without a leader of other neighborhoods.
+    /// Whether this node can reach a member. A subscriber also knows this for other sites, and without a leader for other neighborhoods.
     /// Members of which this node knows nothing count as reachable.
     pub fn is_reachable(&self, node: NodeId) -> bool {
         !self.unreachable.contains(&node)
@@ -109,7 +109,7 @@ impl View {
         self.cluster_state.site_of(self.node)
     }
 
-    /// How near a site is: 0 for that of this node, then 1, 2 and so on by the round trip. All sites without a measurement have `usize::MAX`.
+    /// How near a site is: 0 for the own site, then 1, 2 and so on by the round trip. All sites without a measurement have `usize::MAX`.
     /// Only subscribers measure. If the order changes, [everything](ViewChanges::everything) has changed.
     pub fn site_rank(&self, site: Option<&str>) -> usize {
         if site == self.site() {

@@ -148,7 +148,7 @@ pub enum ClientError {
     /// The host cannot queue events, for example because its disk fails.
     #[error("the queue of this host cannot be used: {reason}")]
     QueueUnusable {
-        /// The cause.
+        /// Why the queue cannot be used.
         reason: String,
     },
     /// No voter answers, and the read needs keys that the copy on this host leaves out. They may exist.

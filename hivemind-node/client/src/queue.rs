@@ -7,7 +7,7 @@ use crate::{Access, ClientError, NewRecord, RETRY_DELAY, RegionClient, StreamNam
 impl RegionClient {
     /// Queues up to 1,000 events for a log, and returns when they are synced to the disk of the host. This needs no link to the voters.
     ///
-    /// They reach the log exactly once, in order, with the present time, and with the rights of this client. The host sets aside those that
+    /// They reach the log exactly once, in order, with the present time, and with the rights of this client. The host sets aside events that
     /// the region refuses, and reports a problem. An [`HttpClient`](crate::HttpClient) uses only its first endpoint, because each host has its
     /// own queue.
     ///

@@ -177,7 +177,7 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
     }
 }
 
-/// The members that can answer. Those that seem to run come first, and among them those of the own site, and then the home voter.
+/// The members that can answer. Reachable ones come first, and among them the own site, and then the home voter.
 /// The others have another order on each host, which spreads the load.
 pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
     let state = &view.cluster_state;

@@ -319,7 +319,7 @@ impl Nat {
         Nat { inside, client: client.transport.local_addr(), server: server.transport.local_addr(), bytes: AtomicUsize::new(0) }
     }
 
-    /// Passes packets through a new port until `work` is done. It drops those that came before.
+    /// Passes packets through a new port until `work` is done. It drops earlier packets.
     async fn with_new_mapping(&self, work: impl Future<Output = ()>) {
         let outside = UdpSocket::bind(loopback_address()).await.unwrap();
         while self.inside.try_recv(&mut [0]).is_ok() {}

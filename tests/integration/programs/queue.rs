@@ -213,6 +213,6 @@ fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() 
         let refused = run(asked, "leave ship1");
         assert!(refused.status == 1 && refused.stderr.contains("queued events"), "{refused:?}");
     }
-    run(&voter, "evict ship1 --keep-token").success();
+    run(&voter, "member delete ship1").success();
     voter.poll(&["queue", "list"], is_listed);
 }

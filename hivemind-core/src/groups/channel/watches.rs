@@ -130,7 +130,7 @@ impl Watches {
         true
     }
 
-    /// Starts and ends watches, and gives the idle answers that are due. `last_number` is that of the last query.
+    /// Starts and ends watches, and gives the idle answers that are due. `last_number` belongs to the last query.
     pub(super) fn poll(&mut self, last_number: &mut u64, voters: &Voters<'_>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
         let is_due = self.next_check.take_due(now);

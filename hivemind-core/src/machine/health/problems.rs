@@ -274,8 +274,10 @@ impl Machine {
             let message = format!("no member has the role {missing}, which the role {role} requires; add a host with it");
             (ProblemKind::MissingRole, message)
         }));
-        let mut kinds = member.roles.iter().flat_map(|role| role.subscribes.iter().map(|kind| (&role.name, kind)));
-        if let Some((role, _)) = kinds.find(|(_, kind)| member.is_behind_nat() && state.listed_subscribers(kind).next().is_none()) {
+        // Configs travel whole, so a subscriber of any kind of the role can pass them on.
+        let has_no_source = |kind| state.listed_subscribers(kind).next().is_none();
+        let mut subscribing = member.roles.iter().filter(|role| member.is_behind_nat() && !role.subscribes.is_empty());
+        if let Some(role) = subscribing.find(|role| role.subscribes.iter().all(has_no_source)).map(|role| &role.name) {
             let message = format!(
                 "the role {role} gets no configs, because this host is behind NAT; add the role {role} or observer to a host that is not behind NAT"
             );

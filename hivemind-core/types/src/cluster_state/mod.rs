@@ -66,7 +66,7 @@ const GENERATION_STEP: u64 = 1 << 32;
 
 /// The entry in `restarting` of a voter or learner that failed.
 const FAILED: Timestamp = Timestamp(0);
-/// That of a member that is [cut off](ClusterState::is_cut_off). All later times are real ones.
+/// The restart deadline of a member that is [cut off](ClusterState::is_cut_off). All later times are real ones.
 const CUT_OFF: Timestamp = Timestamp(1);
 
 /// A list of members that every node knows, whatever its scope. So a host finds its subscribers, and a new node the roles

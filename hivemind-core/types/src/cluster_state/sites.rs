@@ -35,7 +35,7 @@ impl ClusterState {
         self.member(node).is_some_and(|member| member.is_aboard())
     }
 
-    /// The neighborhoods without `own`, except those that are empty, cut off, or on a ship.
+    /// The neighborhoods without `own`, unless they are empty, cut off, or on a ship.
     pub fn other_neighborhoods_ashore(&self, own: NodeId) -> impl Iterator<Item = (NeighborhoodId, &Neighborhood)> {
         let is_ashore = |node: &NodeId| !self.is_aboard(*node) && !self.is_cut_off(*node);
         let all = self.neighborhoods.iter().map(|(id, neighborhood)| (*id, neighborhood));

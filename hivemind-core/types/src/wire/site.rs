@@ -63,7 +63,7 @@ impl FromStr for SiteName {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Location {
-    /// Its site.
+    /// The data centre, zone or ship of the host.
     pub site: SiteName,
     /// Whether only the hosts of that site can connect to it.
     pub is_behind_nat: bool,

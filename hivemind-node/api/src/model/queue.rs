@@ -113,7 +113,7 @@ impl SetAsideEvent {
     }
 }
 
-/// Selects the events to queue again, among those that are set aside. Default: all.
+/// Selects the set-aside events to queue again. Default: all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
@@ -131,7 +131,7 @@ pub struct RetryEventsBody {
     pub adopt: bool,
 }
 
-/// Selects the events to delete, among those that are set aside. Default: all.
+/// Selects the set-aside events to delete. Default: all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]

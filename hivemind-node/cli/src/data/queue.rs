@@ -1,4 +1,4 @@
-//! `hivemind queue`: shows the events that wait on hosts, and retries or drops those that are set aside.
+//! `hivemind queue`: shows the events that wait on hosts, and retries or drops set-aside events.
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{EventCount, HostQueue, HostQueues, OwnQueue, SetAsideEvent};

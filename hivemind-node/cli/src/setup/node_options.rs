@@ -42,7 +42,7 @@ pub struct NewNodeArgs {
     /// Regions in which the host takes part, separated by commas. Default: none
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
-    /// Data centre, zone or ship of this host. Default: that of the join token, or of the host that restore replaces
+    /// Data centre, zone or ship of this host. Default: the site of the join token, or of the host that restore replaces
     #[arg(long, value_name = "NAME", value_parser = SiteName::new)]
     pub site: Option<SiteName>,
     /// Any setting, such as labels=edge,rack=a7 or dns_processor.listen=0.0.0.0:5300; repeatable. Separate the entries of a list by commas

@@ -145,7 +145,7 @@ impl JoinToken {
         self.site.as_ref()
     }
 
-    /// Checks the site in the settings of a new host. A host without one gets that of the token.
+    /// Checks the site in the settings of a new host. A host without one gets the token's site.
     ///
     /// # Errors
     /// [`OtherSiteError`].

@@ -69,7 +69,7 @@ pub enum MembershipError {
     #[error("no majority of the voters answered in time")]
     OutcomeUnknown,
     /// The node cannot leave, because this number of its queued events would never arrive. Nothing changed.
-    #[error("this host still has queued events ({0}); wait until they are delivered, and retry or drop those that are set aside")]
+    #[error("this host still has queued events ({0}); wait until they are delivered, and retry or drop the refused ones")]
     QueuedEvents(u64),
 }
 

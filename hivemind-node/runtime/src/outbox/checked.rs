@@ -21,7 +21,7 @@ const START: &str = "start";
 const END: &str = "end";
 const MAX_ITEM_BYTES: usize = 1 << 20;
 
-/// An [`Outbox`] of items. A reader gets `None` in the place of each one that is damaged or missing. All methods block.
+/// An [`Outbox`] of items. A reader gets `None` in the place of each damaged or missing item. All methods block.
 #[derive(Debug)]
 pub(crate) struct CheckedOutbox<T> {
     folder: PathBuf,

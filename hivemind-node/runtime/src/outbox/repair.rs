@@ -1,6 +1,6 @@
 //! The checksums of lines, and the repair of an outbox whose lines have them.
 //!
-//! A line is `CHECKSUM INDEX CONTENT`. A repair puts a line without content in the place of each one that is damaged or missing. So all
+//! A line is `CHECKSUM INDEX CONTENT`. A repair puts a line without content in the place of each damaged or missing line. So all
 //! others keep their indexes, and the reader learns of each loss.
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use hivemind_atomic_file as atomic_file;
 
 use super::files::{POSITION, list_files, path_of};
 
-/// A file that seems to lack more lines is followed by one that does not belong to the outbox.
+/// If a file seems to lack more lines, the next file does not belong to the outbox.
 const MAX_LINES: u64 = 1 << 24;
 
 pub(super) fn format_line(index: u64, content: &str) -> String {

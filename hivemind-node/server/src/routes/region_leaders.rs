@@ -81,7 +81,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
     request.respond(view, &LeaderTransferResult { leader: Some(member_ref(view, target)), outcome, position })
 }
 
-/// Checks the requested voter, or chooses one that has caught up.
+/// Checks the requested voter, or chooses a voter that has caught up.
 fn choose_target(
     request: &RequestContext,
     survey: &Survey,

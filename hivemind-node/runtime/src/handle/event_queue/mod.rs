@@ -86,7 +86,7 @@ pub struct Selection {
     pub id: Option<u128>,
     /// Only those for this stream.
     pub stream: Option<StreamName>,
-    /// Only those that this credential has queued.
+    /// Only the events that this credential has queued.
     pub credential: Option<CredentialId>,
 }
 
@@ -123,7 +123,7 @@ impl<'a> EventQueue<'a> {
         EventQueue { node }
     }
 
-    /// Keeps the events in this data folder, and sends those that it has already.
+    /// Keeps the events in this data folder, and sends the stored ones.
     pub(crate) fn start(self, data_folder: &Path, max_bytes: u64) {
         let queues = &self.node.queues;
         let storage = queues.storage.get_or_init(|| Storage { folder: data_folder.join(FOLDER).join(QUEUE_FOLDER), max_bytes });
@@ -231,7 +231,7 @@ impl<'a> EventQueue<'a> {
         total(&self.node.queues.lengths.borrow())
     }
 
-    /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns the number of those that it still has.
+    /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns how many remain.
     pub async fn flush(self) -> u64 {
         let queues = self.all_queues();
         if queues.is_empty() {

@@ -96,7 +96,7 @@ impl Sender {
         }
     }
 
-    /// Returns how many of the events the region has, from the first one on. An error is that of the first command.
+    /// Returns how many of the events the region has, from the first one on. An error concerns the first command.
     async fn write(&self, entries: &[Entry]) -> Result<usize, ClientError> {
         let mut calls = Vec::new();
         for run in entries.chunk_by(share_command).take(MAX_COMMANDS) {

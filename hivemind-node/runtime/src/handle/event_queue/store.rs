@@ -1,4 +1,4 @@
-//! The events for one region on the disk: those that wait, and those that were set aside.
+//! The waiting and the set-aside events for one region, on the disk.
 //!
 //! An event is added to its next place before it is removed from the last one. If a crash or an error leaves it in both, the
 //! store removes the duplicate before it sends anything. The region remembers too few ids to recognize it much later.
@@ -176,7 +176,7 @@ impl Store {
         Ok(())
     }
 
-    /// Decides about each event that is set aside. Returns the number of those that do not stay.
+    /// Decides about each event that is set aside. Returns how many do not stay.
     pub(super) fn review(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
         self.move_set_aside(decide).inspect_err(|_| {
             // If this fails too, the sender repeats it.

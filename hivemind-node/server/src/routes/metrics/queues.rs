@@ -15,7 +15,7 @@ use crate::routes::records::queue::is_of_known_host;
 /// The maximum number of other hosts in a scrape. Those with the longest queues stay.
 const MAX_HOSTS: usize = 1_000;
 
-/// Each node has its own length. A voter also has those that other hosts have reported.
+/// Each node has its own length. A voter also has the lengths that other hosts have reported.
 pub(super) async fn write(text: &mut MetricsText, node: &NodeHandle, own: &NodeName) {
     let reports = node.query(|machine| machine.group_data::<Region>(GLOBAL).map(Region::queue_reports));
     let mut reports = timeout(MACHINE_TIMEOUT, reports).await.ok().and_then(Result::ok).flatten().unwrap_or_default();

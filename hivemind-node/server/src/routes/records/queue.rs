@@ -98,8 +98,8 @@ pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, m
     }
     let detail = format!(
         "`{name}` still has queued events ({count}), which would be lost; nothing was changed. Leave on that host when \
-         `hivemind queue show` has none: wait for their delivery, and retry or drop those that are set aside. To give them up, run on a \
-         voter: hivemind evict {name} --keep-token"
+         `hivemind queue show` has none: wait for their delivery, and retry or drop the refused ones. To give them up, run on a \
+         voter: hivemind member delete {name}"
     );
     Err(ApiError::new(ApiErrorKind::Conflict, detail))
 }
