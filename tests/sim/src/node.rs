@@ -61,7 +61,7 @@ pub struct SimNode {
     pub address: SocketAddr,
     /// Whether it is behind NAT. Without a site, it then advertises no address.
     pub is_behind_nat: bool,
-    /// The site of the host, and whether it is behind NAT.
+    /// The data centre or ship of the host.
     pub site: Option<SiteName>,
     /// Addresses of the nodes through which it joins. `None`: all voters.
     pub seeds: Option<Vec<SocketAddr>>,
