@@ -131,7 +131,7 @@ fn without_a_majority_of_voters_dns_continues_and_the_status_is_degraded() {
     lite.type_and_expect_error("leave web1", "error: web1 cannot leave the cluster: ");
     lite.wait_for_output("members", |text| text.lines().any(|line| line.starts_with("voter1") && line.contains("isolated")).then_some(()));
     lite.type_and_expect("heal", "healed");
-    lite.wait_for_output("status", |text| text.starts_with("cluster    ok").then_some(()));
+    lite.wait_for_output("status", |text| text.starts_with("cluster    ok\n").then_some(()));
     assert_eq!(resolve(server, "web1.node.hive A"), ["10.0.0.99"]);
 
     lite.type_and_expect("leave voter3", "`start voter3`");
