@@ -54,13 +54,12 @@ impl Contacts {
         self.unshared_members.insert(node);
     }
 
-    pub(super) fn handle_keepalive(&mut self, host: NodeId, failed: &[NodeId], state: &ClusterState, ctx: &mut Context<'_>) {
+    pub(super) fn handle_keepalive(&mut self, host: NodeId, failed: &[NodeId], state: &ClusterState, ctx: &Context<'_>) {
         let is_silent = |node: NodeId| state.is_cut_off(node) && !self.heard_at.contains_key(&node);
         let is_confirmed = |node: &NodeId| is_silent(*node) && state.stays_when_down(*node) && state.site_of(*node) == state.site_of(host);
         self.failed_aboard.extend(failed.iter().copied().filter(is_confirmed));
         self.has_new_home |= self.set_home(host, ctx.node);
         self.unshared_homed.insert(host);
-        SiteMessage::KeepaliveAck.send(host, ctx);
     }
 
     /// Returns whether that is a change. Otherwise, the map keeps its memory, which the view shares.

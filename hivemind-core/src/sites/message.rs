@@ -24,7 +24,10 @@ pub(crate) enum SiteMessage {
         failed: Vec<NodeId>,
     },
     /// The answer. Its header has the leader heartbeat and the position of the event log.
-    KeepaliveAck,
+    KeepaliveAck {
+        /// Whether the voter lacks a leader. The ship cannot tell that itself, because heartbeats also reach it from subscribers ashore.
+        is_degraded: bool,
+    },
     /// From a voter to the others: what it has received since its last such message.
     Heard {
         /// The members with a site that sent any frame.

@@ -44,6 +44,8 @@ pub(crate) struct Sites {
     uplink: Uplink,
     contacts: Contacts,
     watch: Watch,
+    /// Whether this node lacked a leader at the last tick.
+    is_degraded: bool,
 }
 
 impl Sites {
@@ -60,6 +62,7 @@ impl Sites {
             *self = Sites::default();
             return Vec::new();
         };
+        self.is_degraded = leader.is_degraded;
         if !own.is_aboard() {
             self.uplink = Uplink::default();
         } else if let Some(voter) = self.uplink.tick(leader.is_degraded, state, ctx) {
@@ -100,16 +103,18 @@ impl Sites {
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
         match message {
-            SiteMessage::Keepalive { failed } if state.is_voter(ctx.node) && state.is_aboard(sender) => {
-                self.contacts.handle_keepalive(sender, &failed, state, ctx)
+            SiteMessage::Keepalive { failed } => {
+                if state.is_voter(ctx.node) && state.is_aboard(sender) {
+                    self.contacts.handle_keepalive(sender, &failed, state, ctx);
+                }
+                // If this node has lost its vote, the header of the answer makes the ship pull that event.
+                SiteMessage::KeepaliveAck { is_degraded: self.is_degraded }.send(sender, ctx);
             }
-            // The header of the answer makes the ship pull the event with which this node lost its vote.
-            SiteMessage::Keepalive { .. } => SiteMessage::KeepaliveAck.send(sender, ctx),
-            SiteMessage::KeepaliveAck if state.is_voter(sender) => self.uplink.handle_ack(sender),
+            SiteMessage::KeepaliveAck { is_degraded } if state.is_voter(sender) => self.uplink.handle_ack(sender, is_degraded),
             SiteMessage::Heard { members, homed } if state.is_voter(sender) => {
                 self.contacts.handle_heard(sender, &members, &homed, state, ctx.now.time);
             }
-            SiteMessage::KeepaliveAck | SiteMessage::Heard { .. } => {}
+            SiteMessage::KeepaliveAck { .. } | SiteMessage::Heard { .. } => {}
             SiteMessage::VerdictRequest => SiteMessage::Verdicts(verdicts(ctx)).send(sender, ctx),
             SiteMessage::Verdicts(report) if report.failed.len() + report.suspected.len() > MAX_REPORTED_MEMBERS => {
                 return Err(DropReason::Invalid("verdicts on too many members"));

@@ -22,6 +22,8 @@ pub(super) struct Uplink {
     target: Option<NodeId>,
     /// Whether that voter has answered.
     is_connected: bool,
+    /// Whether its last answer said that it lacks a leader.
+    is_target_degraded: bool,
     /// The number of keepalives since the last answer.
     unanswered: usize,
     /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off from the others.
@@ -43,6 +45,7 @@ impl Uplink {
     /// Returns the voter to which a keepalive is due. A host that hears no leader asks more often.
     pub(super) fn tick(&mut self, is_degraded: bool, state: &ClusterState, ctx: &Context<'_>) -> Option<NodeId> {
         let now = ctx.now.time;
+        let is_degraded = is_degraded || self.is_target_degraded;
         let link = self.target.map(|voter| ctx.link(voter)).unwrap_or_default();
         let pause = match self.unanswered {
             0 if is_degraded => ctx.settings.membership.keepalive_interval,
@@ -75,9 +78,10 @@ impl Uplink {
         voters.get(next).or(voters.first()).copied()
     }
 
-    pub(super) fn handle_ack(&mut self, voter: NodeId) {
+    pub(super) fn handle_ack(&mut self, voter: NodeId, is_degraded: bool) {
         if self.target == Some(voter) {
             self.is_connected = true;
+            self.is_target_degraded = is_degraded;
             self.unanswered = 0;
         } else if self.target.is_some() && !self.is_connected {
             // The handshake took long. Another keepalive tells the voters which of them has the last word.

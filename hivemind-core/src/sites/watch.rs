@@ -124,6 +124,8 @@ impl Watch {
     fn wanted_parts(&self, situation: Situation, own: NodeId, state: &ClusterState) -> BTreeSet<Part> {
         let own_site = site_name(own, state);
         let mut wanted = BTreeSet::from_iter(situation.is_uplink_down.then_some(Part::Shore));
+        // The last heartbeats still spread within a site for seconds after its link has failed.
+        let may_be_cut_off = situation.misses_leader || self.silent_parts.iter().any(|part| matches!(part, Part::Site(_)));
         for (site, neighborhoods) in &self.sites {
             let mut needs_verdicts = situation.is_degraded;
             if *site != own_site && situation.watches_other_sites {
@@ -131,7 +133,7 @@ impl Watch {
                 needs_verdicts &= self.polls.get(&part).is_some_and(Poll::is_answered);
                 wanted.insert(part);
             } else if *site == own_site && site.is_some() {
-                needs_verdicts |= situation.misses_leader;
+                needs_verdicts |= may_be_cut_off;
             } else {
                 needs_verdicts &= situation.watches_other_sites && state.neighborhood_count() > 1;
             }

@@ -31,7 +31,7 @@ pub struct SimDisk {
     own_config: Option<SignedConfig>,
     /// The journal of the commands that the host has started.
     pub journal: Option<Vec<u8>>,
-    cache: BTreeMap<Bytes, Bytes>,
+    pub(crate) cache: BTreeMap<Bytes, Bytes>,
     /// A value of `cache` that is only the start of the real one, and the rest, which other disks have too.
     shared_end: Option<(Bytes, Bytes)>,
     /// The values that recent cache changes replaced, the oldest first. A power failure can restore them, although the

@@ -120,11 +120,14 @@ impl Machine {
     /// Handles the outcome of a proposal of this node. Temporary refusals are retried.
     pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: Outcome) {
         let is_degraded = self.condition_monitor.condition().degraded;
+        // A candidate may have become a learner without knowing it yet. Another attempt may then be in the log.
+        let own = self.event_log.as_ref().and_then(|log| log.cluster_state().member(id.node));
+        let is_candidate = self.profile.voter_eligible || own.is_some_and(|own| own.voter_eligible);
         let status = |attempts: &Attempts| match &outcome {
             Outcome::Committed { .. } => ProposalStatus::Final,
             Outcome::OutcomeUnknown => ProposalStatus::Unknown,
             Outcome::Refused(Refusal::Degraded) if !is_degraded => ProposalStatus::Retry,
-            Outcome::Refused(Refusal::NotAVoter) if !attempts.sent_as_voter => ProposalStatus::Final,
+            Outcome::Refused(Refusal::NotAVoter) if !attempts.sent_as_voter && !is_candidate => ProposalStatus::Final,
             // The refusal applies to this attempt only. An earlier one may be in the log.
             Outcome::Refused(refusal) if attempts.may_be_appended && refusal.is_temporary() => ProposalStatus::Retry,
             Outcome::Refused(_) => ProposalStatus::Final,

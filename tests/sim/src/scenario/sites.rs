@@ -120,6 +120,10 @@ impl ScenarioRun<'_> {
             self.world.renew_own_addresses(ashore)?;
             self.run_for(self.options.duration.unwrap_or(DEFAULT_VOYAGE) / LEGS)?;
         }
+        // Only the shore can give a host the cluster state again.
+        self.world.kill_and_lose_cache(ship.hosts[0]);
+        self.world.start(ship.hosts[0])?;
+        self.run_for(LOCAL_LIMIT)?;
         self.world.cut_site_of(ship.server, false);
         self.wait_until_healthy()?;
         self.expect_at(ship.server, "keep its id", |world| world.node(ship.server).id() == id)
@@ -140,12 +144,12 @@ impl ScenarioRun<'_> {
             zone.is_some_and(|zone| roles::resolves(zone, &name))
         };
         let crashed_at = self.world.now();
-        self.world.kill(host);
+        self.world.kill_with_intact_cache(host);
         self.expect_at(site.server, "leave a crashed host out", |world| !resolves(world))?;
         self.world.add_sample(LatencyMetric::RemovedFromDns, self.world.now().since(crashed_at));
         let all = || site.hosts.iter().copied().chain([site.server]);
         if round.is_multiple_of(2) {
-            all().for_each(|slot| self.world.kill(slot));
+            all().for_each(|slot| self.world.kill_with_intact_cache(slot));
         }
         all().try_for_each(|slot| self.world.start(slot))?;
         self.world.publish(host, roles::host_sections(host.0, round))?;
