@@ -15,9 +15,7 @@ export function serviceOf(name, instances) {
   let state = healthy ? "healthy" : "drained";
   // An instance without an address passes its check, but clients do not get it.
   const shared = instances.filter((one) => !one.withheld_addresses);
-  const isImpaired = shared.some(
-    (one) => one.reason && !one.served && !one.only_in_dns && ["passing", "unchecked"].includes(one.status),
-  );
+  const isImpaired = shared.some((one) => one.reason && !one.served && !one.only_in_dns && ["passing", "unchecked"].includes(one.status));
   if (failed || isImpaired) state = healthy ? "degraded" : "down";
   return { name, instances, healthy, state };
 }

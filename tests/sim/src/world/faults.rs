@@ -135,6 +135,19 @@ impl World {
         SimClock::with_drift(i32::try_from(drift).expect("millionths"))
     }
 
+    /// Like [`World::kill`], but the operating system goes on, so the cache keeps all that was written to it.
+    pub fn kill_with_intact_cache(&mut self, slot: Slot) {
+        let cache = self.nodes[slot.index()].disk.cache.clone();
+        self.kill(slot);
+        self.nodes[slot.index()].disk.cache = cache;
+    }
+
+    /// Like [`World::kill`], and the cache is lost for certain.
+    pub fn kill_and_lose_cache(&mut self, slot: Slot) {
+        self.kill(slot);
+        self.nodes[slot.index()].disk.erase_cache();
+    }
+
     pub(super) fn crash_disk(&mut self, slot: Slot) {
         let damage = self.nodes[slot.index()].disk.crash(&mut self.crash_rng);
         self.incidents.add(Incident::TornWrite, u64::from(damage.torn));

@@ -430,19 +430,6 @@ impl World {
         self.record(slot, TraceEntry::Killed);
     }
 
-    /// Like [`World::kill`], but the operating system goes on, so the cache keeps all that was written to it.
-    pub fn kill_with_intact_cache(&mut self, slot: Slot) {
-        let cache = self.nodes[slot.index()].disk.cache.clone();
-        self.kill(slot);
-        self.nodes[slot.index()].disk.cache = cache;
-    }
-
-    /// Like [`World::kill`], and the cache is lost for certain.
-    pub fn kill_and_lose_cache(&mut self, slot: Slot) {
-        self.kill(slot);
-        self.nodes[slot.index()].disk.erase_cache();
-    }
-
     /// Cleans up after a process that has stopped.
     fn process_gone(&mut self, slot: Slot) {
         let node = &mut self.nodes[slot.index()];
