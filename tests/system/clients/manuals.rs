@@ -75,6 +75,11 @@ fn the_examples_of_the_registry_work_as_printed() {
     host.init_with_http(&at).success();
     host.edit_settings("# anonymous = \"read\"", "anonymous = \"write\"");
     let _daemon = host.start_daemon();
+    let in_region = Host::new();
+    in_region.join(&["--regions", "eu", &host.create_token(&["--regions", "eu"])], "eu1").success();
+    let _region_daemon = in_region.start_daemon();
+    host.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+    host.poll(&["region", "show", "eu"], |region: &serde_json::Value| region["ready"] == true);
     std::fs::create_dir(host.path("bin")).unwrap();
     let program = host.path("bin/hivemind");
     let config = host.path("node.toml").display().to_string();
