@@ -76,7 +76,7 @@ fn the_examples_of_the_registry_work_as_printed() {
     host.edit_settings("# anonymous = \"read\"", "anonymous = \"write\"");
     let _daemon = host.start_daemon();
     let in_region = Host::new();
-    in_region.join(&["--regions", "eu", &host.create_token(&["--regions", "eu"])], "eu1").success();
+    in_region.join(&["--regions", "eu", &host.create_token(&["--regions", "eu"])], "db1").success();
     let _region_daemon = in_region.start_daemon();
     host.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
     host.poll(&["region", "show", "eu"], |region: &serde_json::Value| region["ready"] == true);
