@@ -281,7 +281,7 @@ impl ConnectionTable {
 
     /// Returns whether a connection to this peer can be added. If `max` connections are open, it must replace one with a lower priority.
     pub(super) fn has_room_for(&self, peer: &PublicKey, peer_priorities: &PeerPriorities, max: usize) -> bool {
-        !self.exceeds(max.saturating_sub(1), peer_priorities)
+        max.checked_sub(1).is_some_and(|others| !self.exceeds(others, peer_priorities))
             || self.peers.contains_key(peer)
             || peer_priorities.of(peer) == PeerPriority::BehindNat
             || self.connection_to_close(peer, peer_priorities).is_some()

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 
@@ -40,8 +41,26 @@ impl HandshakeSlots {
     }
 }
 
+/// Counts a peer that has shown its certificate, until its hello has arrived.
+struct Arrival<'a>(&'a AtomicUsize);
+
+impl<'a> Arrival<'a> {
+    /// Also returns the number of the other such peers.
+    fn begin(arrivals: &'a AtomicUsize) -> (Self, usize) {
+        let others = arrivals.fetch_add(1, Ordering::Relaxed);
+        (Arrival(arrivals), others)
+    }
+}
+
+impl Drop for Arrival<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
 pub(super) async fn accept(shared: Arc<Shared>) {
     let handshakes = HandshakeSlots::new(shared.settings.max_handshakes);
+    let arrivals = Arc::new(AtomicUsize::new(0));
     while let Some(incoming) = shared.endpoint.accept().await {
         if handshakes.is_busy() && incoming.may_retry() && !incoming.remote_address_validated() {
             incoming.retry().expect("`may_retry` returned true");
@@ -51,7 +70,7 @@ pub(super) async fn accept(shared: Arc<Shared>) {
         let is_known = shared.connection_table().is_known_address(&address);
         match handshakes.acquire(address, is_known) {
             // Not supervised: one handshake, which the peer repeats.
-            Some(slot) => shared.tasks.spawn(handle_incoming(shared.clone(), incoming, slot)),
+            Some(slot) => shared.tasks.spawn(handle_incoming(shared.clone(), incoming, slot, arrivals.clone())),
             None => {
                 shared.counters.refused(ConnectionRefusal::TooMany);
                 incoming.refuse();
@@ -60,10 +79,10 @@ pub(super) async fn accept(shared: Arc<Shared>) {
     }
 }
 
-async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: PoolSlot<SocketAddr>) {
+async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: PoolSlot<SocketAddr>, arrivals: Arc<AtomicUsize>) {
     // The round trip is unknown until the handshake is almost complete. A stalled handshake loses its slot sooner if another needs it.
     let limit = shared.settings.handshake_timeout.saturating_mul(5);
-    let handshake = tokio::time::timeout(limit, complete_handshake(&shared, incoming));
+    let handshake = tokio::time::timeout(limit, complete_handshake(&shared, incoming, &arrivals));
     let result = tokio::select! {
         result = handshake => result.unwrap_or(Err(ConnectionRefusal::Handshake)),
         () = slot.revoked() => Err(ConnectionRefusal::TooMany),
@@ -77,15 +96,22 @@ async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: P
 }
 
 /// Completes the handshake. Returns `None` if it is an enrollment connection, which is passed to the enrollment server.
-async fn complete_handshake(shared: &Shared, incoming: quinn::Incoming) -> Result<Option<EstablishedConnection>, ConnectionRefusal> {
+async fn complete_handshake(
+    shared: &Shared,
+    incoming: quinn::Incoming,
+    arrivals: &AtomicUsize,
+) -> Result<Option<EstablishedConnection>, ConnectionRefusal> {
     let connecting = incoming.accept().map_err(|error| refusal_reason(&error))?;
     let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
     match protocol_of(&connection).ok_or(ConnectionRefusal::Handshake)? {
         Protocol::Enrollment => return shared.forward_enrollment(connection).map(|()| None),
         Protocol::Peers => {}
     }
+    // Peers that arrive together must not all count on the same free place.
+    let (_arrival, other_arrivals) = Arrival::begin(arrivals);
+    let max_connections = shared.settings.max_connections.saturating_sub(other_arrivals);
     if let Some(peer) = peer_public_key(&connection)
-        && !shared.connection_table().has_room_for(&peer, &shared.peer_priorities, shared.settings.max_connections)
+        && !shared.connection_table().has_room_for(&peer, &shared.peer_priorities, max_connections)
     {
         CloseCode::Busy.close(&connection);
         return Err(ConnectionRefusal::TooMany);
