@@ -68,6 +68,23 @@ fn a_command_that_needs_a_voter_is_refused_at_once_although_a_voter_is_silent() 
     assert_eq!((0..TRIES).filter(is_refused).count(), TRIES as usize);
 }
 
+/// It may have become a learner without knowing it, so that its lost attempt is in the log.
+#[test]
+fn a_candidate_for_a_vote_does_not_take_one_refusal_for_that_of_all_attempts() {
+    let mut net = cluster();
+    net.start("spare", NodeKind::Voter, &["v1"]);
+    net.run(Duration::from_secs(2));
+    let v3 = net.node("v3");
+    net.cut_link("spare", "v2", true);
+    for request in 0..TRIES {
+        net.propose("spare", request, Command::RemoveVoter { node: v3 });
+    }
+    net.run(Duration::from_secs(10));
+    let count = |outcome: Outcome| (0..TRIES).filter(|request| net.outcome("spare", *request) == Some(&outcome)).count();
+    assert!(count(Outcome::OutcomeUnknown) > 0);
+    assert_eq!(count(Outcome::OutcomeUnknown) + count(Outcome::Refused(Refusal::NotAVoter)), TRIES as usize);
+}
+
 #[test]
 fn a_proposal_that_reached_two_voters_is_applied_once() {
     let mut net = cluster();
