@@ -3,8 +3,8 @@
 //! Layout: `magic (8)`, then one record for each batch: `body length (8, LE) | CRC-32 of the body (4, LE) | body`. The body is a sequence of
 //! encoded [`Change`]s.
 //!
-//! A broken cache never stops a node. It is moved aside, and the node fetches the data again. The cache of a newer version stays as it
-//! is, and the node runs without one.
+//! A broken cache never stops a node, and is moved aside. A node that is cut off cannot fetch the data again, so a spare file has the same
+//! content. The cache of a newer version stays as it is, and the node runs without one.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -27,6 +27,8 @@ const CHANGE_LIMIT: usize = 64 << 20;
 const MIN_REWRITE: u64 = 1 << 20;
 /// Suffix of a damaged cache, which is kept for analysis until the next one.
 const DAMAGED_SUFFIX: &str = ".damaged";
+/// Suffix of the file that replaces a missing or damaged cache.
+const SPARE_SUFFIX: &str = ".spare";
 
 #[derive(Debug, Error)]
 enum CacheError {
@@ -53,6 +55,8 @@ pub(super) struct Cache {
     path: PathBuf,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
+    /// After a failure it is `None`, and the file keeps an earlier state, like that of a node that was switched off.
+    spare: Option<CacheFile>,
     /// Why the file cannot be written.
     pub(super) failure: Arc<OnceLock<String>>,
 }
@@ -61,38 +65,49 @@ pub(super) struct Cache {
 type Entries = BTreeMap<Bytes, Bytes>;
 
 impl Cache {
-    /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and starts with an empty one.
+    /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and uses the spare.
     pub(super) fn open(path: PathBuf) -> (Self, Vec<(Bytes, Bytes)>) {
         let entries = read(&path);
         if let Err(error @ CacheError::Newer) = &entries {
             tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
             let failure = Arc::new(OnceLock::from(format!("{error}. Install that version, or move {} aside", path.display())));
-            return (Cache { path, file: None, failure }, Vec::new());
+            return (Cache { path, file: None, spare: None, failure }, Vec::new());
         }
-        let entries = entries.unwrap_or_else(|error| {
+        let mut entries = entries.unwrap_or_else(|error| {
             let aside = move_aside(&path);
             tracing::warn!(file = %path.display(), %error, ?aside, "the cache is damaged; moving it aside and rebuilding it");
             Entries::new()
         });
+        let spare_path = with_suffix(&path, SPARE_SUFFIX);
+        if !path.exists() {
+            entries = read(&spare_path).unwrap_or_default();
+        }
         let file = CacheFile::create(&path, &entries);
+        let spare = CacheFile::create(&spare_path, &entries).ok();
         let failure = Arc::new(OnceLock::new());
         if let Err(error) = &file {
             failure.get_or_init(|| error.to_string());
             tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
         }
-        (Cache { path, file: file.ok(), failure }, entries.into_iter().collect())
+        (Cache { path, file: file.ok(), spare, failure }, entries.into_iter().collect())
     }
 
     /// Applies `changes` in order. After a failure the cache is moved aside and ignores further changes.
     pub(super) fn apply(&mut self, changes: &[Change]) {
-        let Some(file) = self.file.as_mut().filter(|_| !changes.is_empty()) else { return };
-        let result = file.append(changes).map_err(CacheError::from).and_then(|()| {
-            if file.needs_rewrite() {
-                *file = CacheFile::create(&self.path, &read(&self.path)?)?;
-            }
-            Ok(())
-        });
-        if let Err(error) = result {
+        if changes.is_empty() {
+            return;
+        }
+        let record = record(changes);
+        let spare_path = with_suffix(&self.path, SPARE_SUFFIX);
+        if self.spare.as_mut().is_some_and(|spare| spare.append(&spare_path, &record).is_err()) {
+            self.spare = None;
+        }
+        // What was cleared must not return. If this fails too, the node still rejects the data of another cluster.
+        if self.spare.is_none() && changes.iter().any(|change| matches!(change, Change::Clear)) {
+            fs::remove_file(&spare_path).ok();
+        }
+        let Some(file) = self.file.as_mut() else { return };
+        if let Err(error) = file.append(&self.path, &record) {
             self.file = None;
             self.failure.get_or_init(|| error.to_string());
             let aside = move_aside(&self.path);
@@ -125,10 +140,12 @@ impl CacheFile {
         Ok(CacheFile { file: new.commit()?, length, initial_length: length })
     }
 
-    fn append(&mut self, changes: &[Change]) -> io::Result<()> {
-        let record = record(changes);
-        self.file.write_all(&record)?;
+    fn append(&mut self, path: &Path, record: &[u8]) -> Result<(), CacheError> {
+        self.file.write_all(record)?;
         self.length += record.len() as u64;
+        if self.needs_rewrite() {
+            *self = CacheFile::create(path, &read(path)?)?;
+        }
         Ok(())
     }
 
@@ -192,9 +209,13 @@ fn apply_record(mut body: &[u8], entries: &mut Entries) -> Result<(), CacheError
 }
 
 fn move_aside(path: &Path) -> io::Result<()> {
-    let mut aside = path.as_os_str().to_owned();
-    aside.push(DAMAGED_SUFFIX);
-    fs::rename(path, aside)
+    fs::rename(path, with_suffix(path, DAMAGED_SUFFIX))
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
 }
 
 #[cfg(test)]
@@ -249,14 +270,17 @@ mod tests {
     }
 
     #[test]
-    fn a_cache_on_a_full_disk_is_given_up() {
+    fn a_cache_on_a_full_disk_keeps_its_earlier_content_for_the_next_start() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cache");
         let (mut cache, _) = Cache::open(path.clone());
-        cache.file.as_mut().unwrap().file = File::options().write(true).open("/dev/full").unwrap();
+        cache.apply(&[put("a", Some("0".to_owned()))]);
+        for file in [&mut cache.file, &mut cache.spare] {
+            file.as_mut().unwrap().file = File::options().write(true).open("/dev/full").unwrap();
+        }
         cache.apply(&[put("a", Some("1".to_owned()))]);
         cache.apply(&[put("b", Some("2".to_owned()))]);
         assert!(!path.exists());
-        assert!(Cache::open(path).1.is_empty());
+        assert_eq!(Cache::open(path).1, [("a".into(), "0".into())]);
     }
 }

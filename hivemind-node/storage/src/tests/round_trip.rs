@@ -127,7 +127,18 @@ fn the_cache_survives_a_restart_sorted_by_key() {
 }
 
 #[test]
-fn a_damaged_cache_is_moved_aside_and_the_node_starts_without_it() {
+fn the_spare_replaces_a_damaged_or_missing_cache() {
+    let dir = tempfile::tempdir().unwrap();
+    let cache = dir.path().join("cache");
+    reopen(dir.path()).0.write(&[Write::Identity(identity(3)), cached("view", "1")]).unwrap();
+    fs::write(&cache, "damaged").unwrap();
+    assert_eq!(reopen(dir.path()).1.cache, vec![record("view", "1")]);
+    fs::remove_file(&cache).unwrap();
+    assert_eq!(reopen(dir.path()).1.cache, vec![record("view", "1")]);
+}
+
+#[test]
+fn if_the_cache_and_its_spare_are_damaged_the_node_starts_without_them() {
     let dir = tempfile::tempdir().unwrap();
     let cache = dir.path().join("cache");
     for round in 1..=2 {
@@ -138,6 +149,7 @@ fn a_damaged_cache_is_moved_aside_and_the_node_starts_without_it() {
         let mut altered = fs::read(&cache).unwrap();
         *altered.last_mut().unwrap() ^= 1;
         fs::write(&cache, &altered).unwrap();
+        fs::write(dir.path().join("cache.spare"), &altered).unwrap();
         let (_, recovered) = reopen(dir.path());
         assert_eq!((recovered.cache, recovered.identity), (vec![], Some(identity(3))));
         assert_eq!(fs::read(dir.path().join("cache.damaged")).unwrap(), altered);

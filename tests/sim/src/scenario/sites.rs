@@ -144,12 +144,12 @@ impl ScenarioRun<'_> {
             zone.is_some_and(|zone| roles::resolves(zone, &name))
         };
         let crashed_at = self.world.now();
-        self.world.kill_with_intact_cache(host);
+        self.world.kill_with_intact_spare(host);
         self.expect_at(site.server, "leave a crashed host out", |world| !resolves(world))?;
         self.world.add_sample(LatencyMetric::RemovedFromDns, self.world.now().since(crashed_at));
         let all = || site.hosts.iter().copied().chain([site.server]);
         if round.is_multiple_of(2) {
-            all().for_each(|slot| self.world.kill_with_intact_cache(slot));
+            all().for_each(|slot| self.world.kill_with_intact_spare(slot));
         }
         all().try_for_each(|slot| self.world.start(slot))?;
         self.world.publish(host, roles::host_sections(host.0, round))?;

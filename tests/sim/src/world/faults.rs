@@ -135,14 +135,17 @@ impl World {
         SimClock::with_drift(i32::try_from(drift).expect("millionths"))
     }
 
-    /// Like [`World::kill`], but the operating system goes on, so the cache keeps all that was written to it.
-    pub fn kill_with_intact_cache(&mut self, slot: Slot) {
-        let cache = self.nodes[slot.index()].disk.cache.clone();
+    /// Like [`World::kill`], but if the crash destroys the cache, its spare file survives.
+    pub fn kill_with_intact_spare(&mut self, slot: Slot) {
+        let spare = self.nodes[slot.index()].disk.cache.clone();
         self.kill(slot);
-        self.nodes[slot.index()].disk.cache = cache;
+        let cache = &mut self.nodes[slot.index()].disk.cache;
+        if cache.is_empty() {
+            *cache = spare;
+        }
     }
 
-    /// Like [`World::kill`], and the cache is lost for certain.
+    /// Like [`World::kill`], and both files of the cache are lost for certain.
     pub fn kill_and_lose_cache(&mut self, slot: Slot) {
         self.kill(slot);
         self.nodes[slot.index()].disk.erase_cache();
