@@ -41,8 +41,8 @@ struct Attempt {
     previous: Option<NodeId>,
     /// A grant was accepted, and is being written to disk.
     grant_accepted: bool,
-    /// A voter requested a new snapshot. It continues to vote meanwhile.
-    voter_needs_snapshot: bool,
+    /// A member requested a new snapshot. It continues to work meanwhile.
+    member_needs_snapshot: bool,
     /// The join was granted, but the new membership has ended already. The next request has a new nonce.
     grant_expired: bool,
     responses: JoinResponses,
@@ -195,9 +195,9 @@ impl Admission {
         }
     }
 
-    /// Requests a snapshot for a voter, which continues to vote meanwhile.
-    pub(crate) fn request_snapshot_as_voter(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
-        self.client.attempt.voter_needs_snapshot = true;
+    /// Requests a snapshot for a node that continues to work meanwhile, such as a voter.
+    pub(crate) fn request_snapshot_as_member(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+        self.client.attempt.member_needs_snapshot = true;
         self.send_to_seeds_and_members(&Message::Events(EventsMessage::ResyncRequest), own, ctx);
     }
 
@@ -420,7 +420,7 @@ impl Admission {
         match own.phase {
             Phase::Joining => !self.client.attempt.grant_accepted,
             Phase::Resyncing => true,
-            Phase::Member => self.client.attempt.voter_needs_snapshot,
+            Phase::Member => self.client.attempt.member_needs_snapshot,
             Phase::Starting | Phase::Resuming | Phase::Stopped => false,
         }
     }

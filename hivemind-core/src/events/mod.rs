@@ -188,6 +188,11 @@ impl EventLog {
         self.tail = EventTail::new(cluster_state.position(), limit);
         self.earlier = Vec::new();
         self.cluster_state = cluster_state;
+        self.forget_timers();
+    }
+
+    /// Starts pulls and announcements anew. Their timers are dropped while the node is not a member.
+    pub(crate) fn forget_timers(&mut self) {
         self.pull.reset();
         self.dissemination.reset();
     }

@@ -111,6 +111,53 @@ fn a_ship_works_while_it_is_away_and_returns_with_its_ids_after_a_compaction() {
     assert_eq!(ABOARD.map(|host| net.node(host)), ids);
 }
 
+/// The link returns only long enough for the hosts `ahead` to resync.
+fn ship_works_after_a_partial_resync(ahead: &[&str]) {
+    let mut net = cluster();
+    let cut_ashore = |net: &mut Network, is_cut| {
+        for behind in ABOARD.iter().filter(|host| !ahead.contains(host)) {
+            for other in VOTERS.iter().chain(&["dns", "shore"]) {
+                net.cut_link(behind, other, is_cut);
+                net.cut_link(other, behind, is_cut);
+            }
+        }
+    };
+    net.cut_site("aurora", true);
+    for request in 0..60 {
+        net.propose("v1", request, ControlOperation::SwitchGrants { are_on: request % 2 == 1 });
+    }
+    net.run(seconds(100));
+    net.cut_site("aurora", false);
+    cut_ashore(&mut net, true);
+    net.run(seconds(15));
+    assert_eq!(view(&net, ahead[0]).cluster_state.epoch(), view(&net, "v1").cluster_state.epoch());
+    net.cut_site("aurora", true);
+
+    net.publish("engine", 2, "at sea");
+    net.run_checked(seconds(60), |net| assert!(["engine", "radar"].iter().all(|host| served(net, "bridge").contains(*host))));
+    assert_eq!(net.config_text("bridge", "engine").as_deref(), Some("at sea"));
+    net.kill("engine");
+    net.run(seconds(8));
+    assert!(!served(&net, "bridge").contains("engine"));
+
+    net.cut_site("aurora", false);
+    cut_ashore(&mut net, false);
+    net.run(seconds(130));
+    for host in ["bridge", "radar"] {
+        assert_eq!(view(&net, host).cluster_state.position(), view(&net, "v1").cluster_state.position());
+    }
+}
+
+#[test]
+fn a_subscriber_aboard_follows_hosts_that_have_resynced_without_it() {
+    ship_works_after_a_partial_resync(&["engine", "radar"]);
+}
+
+#[test]
+fn a_subscriber_aboard_that_has_resynced_alone_follows_the_other_hosts() {
+    ship_works_after_a_partial_resync(&["bridge"]);
+}
+
 #[test]
 fn a_ship_leaves_a_home_voter_that_is_cut_off_from_the_others() {
     let mut net = cluster();

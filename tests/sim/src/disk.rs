@@ -212,6 +212,11 @@ impl SimDisk {
         self.identity.iter().flat_map(|identity| &identity.raft_groups).all(|group| self.raft_logs.contains_key(group))
     }
 
+    /// The operating system writes the cache to the disk by itself, so that a power failure cannot undo its changes any more.
+    pub fn write_back_cache(&mut self) {
+        self.unsynced_changes.clear();
+    }
+
     /// Deletes the cache records, which a node can rebuild.
     pub fn erase_cache(&mut self) {
         self.cache.clear();

@@ -79,7 +79,7 @@ impl Machine {
             && self.phase == Phase::Member
             && self.admission.on_events_compacted(peer, &own_membership!(self), &mut context!(self))
         {
-            self.start_resync();
+            self.start_resync_for(header.from);
             return Ok(());
         }
         match sender {
@@ -137,7 +137,7 @@ impl Machine {
         }
         // This node cannot verify the response to its pull, because the voters that it knows are outdated.
         if matches!(message, Message::Events(EventsMessage::PullResponse(_) | EventsMessage::Compacted { .. })) && has_lost_leader {
-            self.start_resync();
+            self.start_resync_for(header.from);
             return Ok(());
         }
         if is_member {

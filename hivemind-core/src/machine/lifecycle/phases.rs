@@ -160,6 +160,9 @@ impl Machine {
         if self.halt_if_features_missing() {
             return;
         }
+        if let Some(log) = self.event_log.as_mut().filter(|_| self.phase == Phase::Resyncing) {
+            log.forget_timers();
+        }
         self.enter_phase(Phase::Member);
         self.admission.finish_request();
         if self.identity.as_ref().is_some_and(|identity| identity.recovered_by.is_some()) {
@@ -232,10 +235,20 @@ impl Machine {
     /// nodes that can help may need its vote.
     pub(crate) fn start_resync(&mut self) {
         if self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
-            self.admission.request_snapshot_as_voter(&own_membership!(self), &mut context!(self));
+            self.admission.request_snapshot_as_member(&own_membership!(self), &mut context!(self));
             return;
         }
         self.enter_phase(Phase::Resyncing);
+    }
+
+    /// Resyncs because `peer` is too far ahead. That may be a neighbor in a site that is cut off, and no snapshot may come for weeks.
+    /// So a node with a site continues to work meanwhile.
+    pub(crate) fn start_resync_for(&mut self, peer: NodeId) {
+        let state = self.event_log.as_ref().map(|log| log.cluster_state());
+        if self.phase == Phase::Member && state.is_some_and(|state| state.site_of(self.node()).is_some() && !state.is_voter(peer)) {
+            return self.admission.request_snapshot_as_member(&own_membership!(self), &mut context!(self));
+        }
+        self.start_resync();
     }
 
     /// An event changed this node's voting status. If the node is neither voter nor learner now, the control plane

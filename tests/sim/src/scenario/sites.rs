@@ -25,6 +25,8 @@ const DEFAULT_ROUNDS: u32 = 3;
 const ROUND: Duration = Duration::from_secs(130);
 /// A site follows a change of its own hosts within this time. Most crashes take a fifth of it.
 const LOCAL_LIMIT: Duration = Duration::from_secs(20);
+/// Linux writes a changed page to the disk within this time.
+const WRITE_BACK: Duration = Duration::from_secs(35);
 const DEFAULT_VOYAGE: Duration = Duration::from_hours(1);
 /// The number of changes aboard during a voyage: one a day, if it takes 30 days.
 const LEGS: u32 = 30;
@@ -82,6 +84,7 @@ impl ScenarioRun<'_> {
     pub(super) fn run_sites(&mut self) -> Result<(), Violation> {
         // A measurement would wait for the nodes that are cut off.
         self.world.set_measuring(false);
+        self.wait_for_write_back()?;
         let begin = self.world.now();
         let mut ships = self.slots(|node| node.is_behind_nat);
         ships.dedup_by_key(|slot| self.world.node(*slot).site.clone());
@@ -110,6 +113,7 @@ impl ScenarioRun<'_> {
 
     pub(super) fn run_voyage(&mut self) -> Result<(), Violation> {
         self.world.set_measuring(false);
+        self.wait_for_write_back()?;
         let ship = self.served_sites(true).remove(0);
         let ashore = self.served_sites(false)[0].hosts[0];
         let id = self.world.node(ship.server).id();
@@ -127,6 +131,12 @@ impl ScenarioRun<'_> {
         self.world.cut_site_of(ship.server, false);
         self.wait_until_healthy()?;
         self.expect_at(ship.server, "keep its id", |world| world.node(ship.server).id() == id)
+    }
+
+    /// A site that loses its link and its power sooner after a join does not know the new host.
+    fn wait_for_write_back(&mut self) -> Result<(), Violation> {
+        self.world.write_back_caches();
+        self.run_for(WRITE_BACK)
     }
 
     fn served_sites(&self, is_behind_nat: bool) -> Vec<ServedSite> {

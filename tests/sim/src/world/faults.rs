@@ -135,6 +135,11 @@ impl World {
         SimClock::with_drift(i32::try_from(drift).expect("millionths"))
     }
 
+    /// From now on, no power failure undoes what the caches have now.
+    pub fn write_back_caches(&mut self) {
+        self.nodes.iter_mut().for_each(|node| node.disk.write_back_cache());
+    }
+
     /// Like [`World::kill`], but if the crash destroys the cache, its spare file survives.
     pub fn kill_with_intact_spare(&mut self, slot: Slot) {
         let spare = self.nodes[slot.index()].disk.cache.clone();
