@@ -44,7 +44,7 @@ pub struct FailedRecord {
 pub enum Settlement {
     /// It was processed.
     Done,
-    /// It could not be processed. It is delivered again after this time, until [`ConsumerConfig::max_attempts`] is reached.
+    /// It could not be processed. It is delivered again after this time, until [`max_attempts`](crate::ConsumerConfig::max_attempts) is reached.
     Failed {
         /// The time in milliseconds.
         retry_after_ms: u64,

@@ -1,9 +1,9 @@
 //! Distributes the configs of hosts to the nodes that subscribe to them, without a leader or quorum.
 //!
 //! A host publishes its config with a sequence number (seq) that only the host raises. It sends each version to a few
-//! *subscribers*, which forward it to all others ([`broadcast_tree`]) and regularly compare what they hold
-//! ([`anti_entropy`]). It also sends it to a few neighbors, the *replicas*, so that the config survives the host and
-//! all subscribers ([`placement`]). Two subscribers are *peers* if there is a kind of section that both subscribe to.
+//! *subscribers*, which forward it to all others (`broadcast_tree`) and regularly compare what they hold
+//! (`anti_entropy`). It also sends it to a few neighbors, the *replicas*, so that the config survives the host and
+//! all subscribers (`placement`). Two subscribers are *peers* if there is a kind of section that both subscribe to.
 
 mod anti_entropy;
 mod broadcast_tree;

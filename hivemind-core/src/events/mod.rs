@@ -5,8 +5,8 @@
 //! invent or reorder them (compare Haber and Stornetta, "How to time-stamp a digital document", 1991).
 //!
 //! Events spread by push, and pull repairs what push misses (Demers et al., "Epidemic algorithms for replicated
-//! database maintenance", 1987). A single event is pushed ([`dissemination`]). In a burst ([`event_rate`]), events are
-//! announced and pulled ([`pull`]). Peers that send wrong data are ignored for a while ([`peer_penalties`]).
+//! database maintenance", 1987). A single event is pushed (`dissemination`). In a burst (`event_rate`), events are
+//! announced and pulled (`pull`). Peers that send wrong data are ignored for a while (`peer_penalties`).
 
 mod dissemination;
 mod event_rate;

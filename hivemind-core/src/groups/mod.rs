@@ -2,11 +2,11 @@
 //!
 //! There are two kinds:
 //! - *Installed* groups have the voters of the control plane. All voters install the same ones. The first node of a cluster bootstraps them.
-//! - The groups of *regions* come and go with the events of the cluster ([`Groups::update_region`]). The control plane chooses their voters. The first ones
+//! - The groups of *regions* come and go with the events of the cluster (`Groups::update_region`). The control plane chooses their voters. The first ones
 //!   bootstrap the group together, so it decides nothing before a majority of them runs.
 //!
 //! The leader of each group adds and removes voters until they are the wanted ones. The membership of a node does not end while a group still needs its vote
-//! ([`Groups::needed_voters`]).
+//! (`Groups::needed_voters`).
 //!
 //! If the log of a group fails, the group stops on this node until the log works again. Membership continues. If the log is lost, the node gets a new id, and a new copy with it.
 //!

@@ -1,17 +1,17 @@
 //! Failure detection: finds members that this node cannot reach, and reports them to the voters.
 //!
 //! SWIM (the foca crate) finds suspects cheaply, but gossip multiplies the opinion of a single node. So each node
-//! pings a suspect itself ([`direct_probe`]). Only if these pings fail is the member *unreachable* for this node, and
+//! pings a suspect itself (`direct_probe`). Only if these pings fail is the member *unreachable* for this node, and
 //! reported. The event log decides which nodes are members. foca never sees anything that contradicts it
-//! ([`swim_instance`]).
+//! (`swim_instance`).
 //!
 //! When the neighborhood changes, a new SWIM instance starts. The old one only answers probes, for the
-//! [`overlap_period`](crate::settings::MembershipSettings::overlap_period) ([`retired_instance`]), because members
+//! [`overlap_period`](crate::settings::MembershipSettings::overlap_period) (`retired_instance`), because members
 //! apply the change at different times. A member that is late seems down to the new instance. It still answers direct
 //! pings, so a crash during a split is found and reported without delay.
 //!
-//! A node also keeps connections to a few members of other neighborhoods ([`peer_sampling`]), and voters watch for
-//! neighborhoods that fail as a whole ([`neighborhood_monitor`]). Members behind NAT without a site are not in SWIM: they send keepalives ([`nat_keepalives`]).
+//! A node also keeps connections to a few members of other neighborhoods (`peer_sampling`), and voters watch for
+//! neighborhoods that fail as a whole (`neighborhood_monitor`). Members behind NAT without a site are not in SWIM: they send keepalives (`nat_keepalives`).
 
 mod direct_probe;
 mod failure_reporter;

@@ -1,16 +1,16 @@
 //! A Raft group: it replicates a state machine to several nodes.
 //!
-//! [`RaftGroup`] is the part of the group on one node, which is a voter or a learner. It does no I/O and has no clock. The
+//! `RaftGroup` is the part of the group on one node, which is a voter or a learner. It does no I/O and has no clock. The
 //! owner of a group does the following for each input:
 //!
-//! 1. It calls the method for the input, then [`RaftGroup::process`].
-//! 2. It handles the outputs until [`RaftGroup::poll_output`] returns `None`. Messages to other nodes are in the
+//! 1. It calls the method for the input, then `RaftGroup::process`.
+//! 2. It handles the outputs until `RaftGroup::poll_output` returns `None`. Messages to other nodes are in the
 //!    [`Context`]. If it called `append` or `change_voters` meanwhile, it continues with `process`.
-//! 3. It makes the writes of each [`GroupOutput::Persist`] durable in their order, and then calls
-//!    [`RaftGroup::handle_persisted`]. The group holds back all messages that depend on these writes until then.
+//! 3. It makes the writes of each `GroupOutput::Persist` durable in their order, and then calls
+//!    `RaftGroup::handle_persisted`. The group holds back all messages that depend on these writes until then.
 //!
 //! Any node can propose a command to any voter. The voter forwards it to the leader, whose owner decides whether to append
-//! it to the log ([`GroupOutput::Proposed`]). All voters and learners apply it after it is committed.
+//! it to the log (`GroupOutput::Proposed`). All voters and learners apply it after it is committed.
 
 mod backlog;
 pub(crate) mod client;

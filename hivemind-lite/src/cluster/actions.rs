@@ -107,7 +107,7 @@ impl Cluster {
     /// Starts a node, and waits until it is a member.
     ///
     /// # Errors
-    /// The node does not exist, cannot start, or has not joined after [`JOIN_TIMEOUT`].
+    /// The node does not exist, cannot start, or has not joined after `JOIN_TIMEOUT`.
     pub async fn start(&self, name: &str) -> Result<String, ActionError> {
         let supervisor = self.find(name)?;
         supervisor.request(SupervisorRequest::Start).await?;

@@ -88,7 +88,7 @@ impl CertificateAuthority {
     /// Decodes the output of [`to_pem_with_key`](Self::to_pem_with_key).
     ///
     /// # Errors
-    /// [`InvalidCa`]: the text was damaged, or the sender is at fault.
+    /// `InvalidCa`: the text was damaged, or the sender is at fault.
     pub fn from_pem_with_key(text: &str) -> Result<Self, InvalidCa> {
         CertificateAuthority::from_parts(&certificates(text)?, text)
     }

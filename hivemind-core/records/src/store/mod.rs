@@ -1,6 +1,6 @@
 //! Keeps the records and indexes of a region in files, so that only the disk limits its size.
 //!
-//! A [`Map`] has its newest entries in memory, and the others in sorted files. A file never changes, and its hash is its name. A bit in
+//! A `Map` has its newest entries in memory, and the others in sorted files. A file never changes, and its hash is its name. A bit in
 //! memory marks an entry of a file as removed, so each key is in one place. This has three consequences:
 //!
 //! - A clone of a region is cheap, and stays valid. Backups and recoveries work on clones.

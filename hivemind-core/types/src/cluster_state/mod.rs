@@ -482,7 +482,7 @@ impl ClusterState {
         self.raft_members.contains_key(&node) || self.member(node).is_some_and(|member| member.performs(name.role().as_str()))
     }
 
-    /// Whether [`Command::RecoverRegion`](crate::wire::command::Command::RecoverRegion) accepts a member. A recovery of the cluster may have
+    /// Whether [`Command::RecoverRegion`] accepts a member. A recovery of the cluster may have
     /// discarded the event that made it a voter.
     pub fn may_recover_region(&self, node: NodeId, region: &RegionInfo) -> bool {
         let takes_part = self.member(node).is_some_and(|member| member.performs(region.name.role().as_str()));

@@ -33,7 +33,7 @@ pub enum JsonObjectError {
 
 impl JsonObject {
     /// # Errors
-    /// [`JsonObjectError`].
+    /// `JsonObjectError`.
     pub fn parse(text: &[u8]) -> Result<Self, JsonObjectError> {
         let Value::Object(_) = serde_json::from_slice(text)? else { return Err(JsonObjectError::NotAnObject) };
         let fields: BTreeMap<String, Box<RawValue>> = serde_json::from_slice(text)?;

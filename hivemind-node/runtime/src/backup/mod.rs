@@ -1,6 +1,6 @@
 //! The file that `hivemind backup` creates, and the voter that `hivemind restore` creates from it.
 //!
-//! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded [`Header`], followed by one snapshot for each
+//! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded `Header`, followed by one snapshot for each
 //! Raft group. If the snapshots name files of records, these follow: see `scanner.rs`.
 
 mod restored_voter;

@@ -37,7 +37,7 @@ impl SigningKey {
         SigningKey(random_bytes())
     }
 
-    /// The public half, as [`AllowRule`](super::AllowRule) needs it.
+    /// The public half, as [`AllowRule`](hivemind_core::runs::AllowRule) needs it.
     pub fn public(&self) -> String {
         Ed25519Keys::from_seed(&self.0).public().to_string()
     }

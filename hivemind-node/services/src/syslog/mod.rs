@@ -1,8 +1,8 @@
 //! Brings the syslog messages of this host into the cluster, and those of all hosts to syslog servers.
 //!
-//! [`listener`] receives messages on local sockets, and adds them to an [`outbox`] on disk. [`sender`] writes them to the stream
+//! `listener` receives messages on local sockets, and adds them to an `outbox` on disk. `sender` writes them to the stream
 //! [`EVENTS`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
-//! `HOST.event.syslogforwarding.DOMAIN`. [`forwarder`] is a reader of a consumer of this stream.
+//! `HOST.event.syslogforwarding.DOMAIN`. `forwarder` is a reader of a consumer of this stream.
 
 mod bsd_format;
 mod flood_check;

@@ -93,7 +93,7 @@ impl WebHook {
     /// Parses what a client has sent. Also returns the secrets, which the record does not contain. `id` is that of an existing hook.
     ///
     /// # Errors
-    /// [`WebHookError`] names the field.
+    /// `WebHookError` names the field.
     pub fn parse(
         text: &[u8],
         resource: &str,
@@ -287,7 +287,7 @@ impl WebHook {
     /// Remembers whether the hook has a secret. `former` is the hook that it replaces.
     ///
     /// # Errors
-    /// [`WebHookError::LostSecret`]: the receiver would get notifications without a signature.
+    /// `WebHookError::LostSecret`: the receiver would get notifications without a signature.
     pub fn set_secrets(&mut self, secrets: &HookSecrets, former: Option<&WebHook>) -> Result<(), WebHookError> {
         self.state.is_signed = secrets.signing_key().is_some();
         if former.is_some_and(|former| former.lacks_secret(secrets)) { Err(WebHookError::LostSecret) } else { Ok(()) }

@@ -77,7 +77,7 @@ impl HookSecrets {
     /// Keeps what a client that changes a hook has not sent again: it does not know the secrets. A new secret begins a rotation.
     ///
     /// # Errors
-    /// [`MissingSecret`]: they were for another server, or are lost.
+    /// `MissingSecret`: they were for another server, or are lost.
     pub fn or(self, former: HookSecrets, now: Timestamp) -> Result<Self, MissingSecret> {
         let (is_hidden, keeps_secret) = (self.credentials.as_deref() == Some(HIDDEN), self.secret.is_none() && former.secret.is_some());
         if (is_hidden || keeps_secret) && self.server != former.server {

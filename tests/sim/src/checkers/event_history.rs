@@ -135,7 +135,7 @@ impl EventHistory {
         Ok(true)
     }
 
-    /// Drops events before `index`, except for the last [`MIN_EVENTS`].
+    /// Drops events before `index`, except for the last `MIN_EVENTS`.
     pub fn drop_before(&mut self, index: Index) {
         while self.entries.len() > MIN_EVENTS && self.entries.front().is_some_and(|first| first.cluster_state.position().index < index) {
             self.entries.pop_front();

@@ -219,7 +219,7 @@ impl Checkers {
         self.views.process_started(slot);
     }
 
-    /// Drops old history that no checker needs, every [`CLEANUP_INTERVAL`] events.
+    /// Drops old history that no checker needs, every `CLEANUP_INTERVAL` events.
     pub fn drop_old_history(&mut self) {
         if self.last_committed().0.is_multiple_of(CLEANUP_INTERVAL)
             && let Some(oldest_index) = self.views.oldest_index()
