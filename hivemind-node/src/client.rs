@@ -1,4 +1,4 @@
-//! Reads and writes the records of a region through a running node.
+//! Keys, locks, streams and services, through a running node or over HTTP. Start at [`RegionClient`].
 //!
 //! The node finds the voters of the region, and repeats requests that were lost. If it is a voter itself, it answers queries from its own
 //! copy.
@@ -24,10 +24,11 @@
 
 #[doc(inline)]
 pub use hivemind_client::{
-    AddressError, ClientError, Consistency, ConsumerConfig, ConsumerReader, ConsumerScan, ConsumerStatus, Delivery, FailedRecord,
-    HttpClient, HttpSettings, HttpSettingsError, NewRecord, ReadStart, ReaderSecret, Record, RecordWatcher, Records, RegionAnswer,
-    RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamNameError,
-    StreamStatus, Subject, SubjectError, SubjectFilter, Written,
+    AddressError, ApiErrorBody, ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, ConsumerScan, ConsumerStatus,
+    Delivery, FailedRecord, HttpClient, HttpSettings, HttpSettingsError, Instance, Job, KeyValue, Lock, LockRequest, Lost, NewRecord,
+    ReadStart, ReaderSecret, Record, RecordWatcher, Records, RegionAnswer, RegionClient, RegionCommand, RegionError, RegionQuery,
+    RegionResult, Registration, Revision, Session, SessionRequest, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus,
+    Subject, SubjectError, SubjectFilter, Transaction, Written, later::SessionId, retry_delay,
 };
 #[doc(inline)]
 pub use hivemind_runtime::{CopyPrefixes, CopyPrefixesError};

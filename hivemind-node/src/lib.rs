@@ -2,7 +2,6 @@
 
 // This crate only chooses what is public. The code is in the crates beside it. Hidden names were public in a released version.
 pub mod client;
-#[doc(hidden)]
 pub mod http;
 #[cfg(feature = "http")]
 mod http_server;
@@ -16,7 +15,9 @@ pub use hivemind_core::{
     settings::Settings,
     view::{Condition, View, ViewChanges},
     wire::{
+        access::{CredentialId, Label, NodePermissions, Right, RolePermissions},
         event::{Event, LeaveReason},
+        grants::{Grant, Grants},
         member_info::MemberInfo,
         region::{RegionName, RegionNameError},
         site::{Location, SiteName, SiteNameError},
@@ -32,14 +33,12 @@ pub use hivemind_runtime::enroll::{JoinToken, OtherSiteError, TokenError, TokenF
 pub use hivemind_runtime::testing;
 #[doc(inline)]
 pub use hivemind_runtime::{
-    AppliedEvent, ApplyStatus, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, MembershipError, Node, NodeBuilder,
-    NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, RoleReport, Seed, SeedError, Services, StopReason,
+    AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest,
+    MembershipError, NewCredential, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated,
+    RoleReport, SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError, StopReason,
 };
 #[doc(hidden)]
-pub use hivemind_runtime::{
-    CaRotationError, CopyStatus, CredentialSecret, JoinTokenRequest, NewCredential, RecoveryKey, RecoveryStatement, RecoveryTextError,
-    SecretCreationError,
-};
+pub use hivemind_runtime::{CaRotationError, CopyStatus, RecoveryKey, RecoveryStatement, RecoveryTextError};
 #[doc(inline)]
 pub use hivemind_sections::{HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceSection};
 #[doc(inline)]
@@ -113,7 +112,7 @@ mod embedding {}
 #[doc = include_str!("../../docs/guides/roles.md")]
 mod roles_manual {}
 
-/// The manual for records. Its Rust example is compiled as a doctest.
-#[cfg(all(doctest, feature = "http"))]
-#[doc = include_str!("../../docs/reference/records.md")]
-mod records_manual {}
+/// The manual for the clients. Its Rust examples are compiled as doctests.
+#[cfg(doctest)]
+#[doc = include_str!("../../docs/guides/programs.md")]
+mod programs_manual {}

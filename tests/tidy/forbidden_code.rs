@@ -58,3 +58,20 @@ fn no_test_sleeps_or_is_ignored() {
     );
     assert_no_findings(sleeping);
 }
+
+fn spelled_routes(files: &[File]) -> Vec<Finding> {
+    let folders = ["hivemind-node/cli/src/data/", "hivemind-node/client/src/"];
+    let is_checked = |file: &&File| folders.iter().any(|folder| file.path.starts_with(folder)) && !file.path.ends_with("/routes.rs");
+    let spells = |line: &str| ["\"/api/", "\"/app", "\"/srv"].iter().any(|start| line.contains(start));
+    files.iter().filter(is_checked).flat_map(|file| file.lines(&file.text, "use `hivemind_client::routes`", spells)).collect()
+}
+
+#[test]
+fn the_client_and_the_commands_for_data_spell_no_route() {
+    assert_rule_detects(
+        spelled_routes,
+        &[("hivemind-node/cli/src/data/a.rs", "get(\"/api/v1/kv\");\n")],
+        &[("hivemind-node/client/src/routes.rs", "Route::new(\"/srv\")\n")],
+    );
+    assert_no_findings(spelled_routes);
+}

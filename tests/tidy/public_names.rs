@@ -13,6 +13,8 @@ const ROOT: &str = "
     NodeName NodePublishError NodeStartError NodeStatus Phase Position Publisher ReadError RegionName RegionNameError Role RoleContext RoleReport RoleSpec
     RoleStatus Section SectionError SectionKind Seed SeedError Seq Service ServiceInstance ServiceSection Services Settings Status
     Location OtherSiteError SiteName SiteNameError
+    CredentialId CredentialSecret Grant Grants JoinTokenRequest Label NewCredential NodePermissions Right RolePermissions SecretCreationError
+    Replicated StateMachine StateMachineError http
     StopReason Timing TokenError TokenFileError TransportStats Validity View ViewChanges client runs testing
 ";
 

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
+use hivemind_client::ClientError;
 use hivemind_core::printable::Printable;
 use hivemind_daemon::settings_file::SettingsFileError;
 use hivemind_daemon::{DaemonError, ExitStatus};
@@ -92,6 +93,19 @@ impl From<ApiErrorBody> for CliError {
                 | ApiErrorKind::Misdirected,
             )
             | None => CliError::Refused(message),
+        }
+    }
+}
+
+impl From<ClientError> for CliError {
+    fn from(error: ClientError) -> Self {
+        // The message may contain text from another node.
+        let message = Printable(&error).to_string();
+        match error {
+            ClientError::Rejected(problem) => ApiErrorBody { detail: message, ..*problem }.into(),
+            _ if error.may_have_changed() => CliError::ResultUnknown(message),
+            _ if error.is_temporary() => CliError::NoAnswer(message),
+            _ => CliError::Refused(message),
         }
     }
 }

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use hivemind_api::model::ExtendBody;
+use hivemind_records::later::LaterCommand;
 use hivemind_records::{
     ConsumerScan, Delivery, Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, Settlement, StreamName, Subject,
 };
 use tokio::time::Instant;
 
-use super::{Access, ClientError, Consistency, HttpClient, RegionClient};
+use super::{Access, ClientError, Consistency, HttpClient, RegionClient, routes};
 
 /// A reader of a consumer.
 #[derive(Clone, Debug)]
@@ -63,6 +65,33 @@ impl ConsumerReader {
         Ok(())
     }
 
+    /// Starts the timeout of records again on which this reader still works.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn extend(&self, revisions: &[Revision]) -> Result<(), ClientError> {
+        if let Some(http) = self.client.http() {
+            let mut body = ExtendBody::default();
+            body.revisions = revisions.iter().map(|revision| revision.0).collect();
+            body.reader = Some(self.id.clone());
+            return http
+                .send(&routes::extend(&self.stream, &self.consumer).in_region(&self.client.region).post().json(&body))
+                .await
+                .map(drop);
+        }
+        let command = LaterCommand::Extend {
+            stream: self.stream.clone(),
+            consumer: self.consumer.clone(),
+            reader: self.full_name(),
+            revisions: revisions.to_vec(),
+        };
+        self.client.key_client()?.propose(&command).await.map(drop)
+    }
+
+    fn full_name(&self) -> Arc<str> {
+        format!("{}#{}", self.client.author, self.id).into()
+    }
+
     async fn fetch_over_http(&mut self, http: &HttpClient, max: u16, waits: bool) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
         let (records, has_gap) =
             http.fetch(&self.client.region, (&self.stream, &self.consumer, &self.id), &self.settled, max, waits).await?;
@@ -77,7 +106,7 @@ impl ConsumerReader {
         let command = RegionCommand::Fetch {
             stream: self.stream.clone(),
             consumer: self.consumer.clone(),
-            reader: format!("{}#{}", self.client.author, self.id).into(),
+            reader: self.full_name(),
             settled: self.settled.clone(),
             max,
         };

@@ -3,22 +3,18 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
+use std::sync::atomic::AtomicUsize;
 
 use bytes::Bytes;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use http::{HeaderMap, HeaderValue, StatusCode};
+use serde::de::DeserializeOwned;
 use thiserror::Error;
 
-use super::endpoint::{Endpoint, ExchangeError, Limits, MAX_RESPONSE_BYTES};
-use super::request::ApiRequest;
+use super::endpoint::Endpoint;
 use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
-use super::{Access, BatchIds, ClientError, RegionClient};
-
-const LIMITS: Limits =
-    Limits { connect: Duration::from_secs(5), response: Duration::from_secs(15), bytes: MAX_RESPONSE_BYTES, idle_connections: 64 };
+use super::{Access, ClientError, RegionClient};
 
 /// How an [`HttpClient`] reaches the cluster.
 #[derive(Clone)]
@@ -85,10 +81,10 @@ pub enum HttpSettingsError {
 /// ```
 #[derive(Clone)]
 pub struct HttpClient {
-    servers: Arc<[Endpoint]>,
+    pub(super) servers: Arc<[Arc<Endpoint>]>,
     /// The number of the server that answered last.
-    preferred: Arc<AtomicUsize>,
-    authorization: Option<HeaderValue>,
+    pub(super) preferred: Arc<AtomicUsize>,
+    pub(super) authorization: Option<HeaderValue>,
 }
 
 impl fmt::Debug for HttpClient {
@@ -123,24 +119,23 @@ impl HttpClient {
         if addresses.is_empty() {
             return Err(HttpSettingsError::NoEndpoint);
         }
-        let servers = addresses.into_iter().map(Endpoint::new).collect();
+        let servers = addresses.into_iter().map(Endpoint::new).map(Arc::new).collect();
         Ok(HttpClient { servers, preferred: Arc::default(), authorization })
+    }
+
+    /// A client of one node, for a program that has found it in its own way.
+    ///
+    /// # Errors
+    /// [`HttpSettingsError::Credential`].
+    pub fn of_endpoint(endpoint: Arc<Endpoint>, credential: Option<&str>) -> Result<Self, HttpSettingsError> {
+        Ok(HttpClient { servers: [endpoint].into(), preferred: Arc::default(), authorization: credential.map(authorization).transpose()? })
     }
 
     /// Access to the records of a region. The region `global` always exists.
     ///
-    /// All methods work as with the client of a node, with these differences: [`RegionCommand::Renew`](super::RegionCommand::Renew) and
-    /// queries that only readers of consumers need are not supported, and most refusals are a [`ClientError::Rejected`].
+    /// It works like the client of a node, but most refusals are a [`ClientError::Rejected`]. [`ClientError::kind`] is the same for both.
     pub fn region(&self, region: &str) -> RegionClient {
-        RegionClient {
-            access: Access::Http(self.clone()),
-            region: region.into(),
-            author: "".into(),
-            credential: None,
-            batches: Arc::new(BatchIds::new()),
-            uses_copies: false,
-            retry: None,
-        }
+        RegionClient::new(Access::Http(self.clone()), region, "".into())
     }
 
     /// The header with its credential.
@@ -149,48 +144,11 @@ impl HttpClient {
     }
 
     /// The same client with another credential.
-    pub(super) fn with_credential(self, secret: &str) -> Self {
+    #[must_use]
+    pub fn with_credential(self, secret: &str) -> Self {
         // A secret with invalid characters is refused like any other wrong one.
         let authorization = authorization(secret).unwrap_or(HeaderValue::from_static("Bearer invalid"));
         HttpClient { authorization: Some(authorization), ..self }
-    }
-
-    /// Sends a request to the first node that answers. A change is sent only once, unless it certainly did not arrive.
-    pub(super) async fn send(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
-        let (count, first) = (self.servers.len(), self.preferred.load(Ordering::Relaxed));
-        let mut failure = ClientError::Unavailable;
-        for number in (first..first + count).map(|number| number % count) {
-            let server = &self.servers[number];
-            match self.exchange(server, request).await {
-                Ok(response) => match response.into_result() {
-                    // Another node may have a connection to the voters. Nothing was changed.
-                    Err(ClientError::Unavailable) => failure = ClientError::Unavailable,
-                    result => {
-                        self.preferred.store(number, Ordering::Relaxed);
-                        return result;
-                    }
-                },
-                Err(ExchangeError::NoResponse(_)) if request.method != Method::GET => return Err(ClientError::OutcomeUnknown),
-                Err(error) => failure = ClientError::Unreachable { node: server.address.to_string(), reason: error.to_string() },
-            }
-        }
-        Err(failure)
-    }
-
-    /// Sends a change to the first node, and to no other.
-    pub(super) async fn send_to_first(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
-        let server = &self.servers[0];
-        match self.exchange(server, request).await {
-            Ok(response) => response.into_result(),
-            Err(ExchangeError::NoResponse(_)) => Err(ClientError::OutcomeUnknown),
-            Err(error) => Err(ClientError::Unreachable { node: server.address.to_string(), reason: error.to_string() }),
-        }
-    }
-
-    async fn exchange(&self, server: &Endpoint, request: &ApiRequest) -> Result<ApiResponse, ExchangeError> {
-        let mut response = server.send_patiently(request, self.authorization.as_ref(), LIMITS).await?;
-        let (status, headers) = (response.status, std::mem::take(&mut response.headers));
-        Ok(ApiResponse { status, headers, body: response.read().await.map_err(ExchangeError::NoResponse)? })
     }
 }
 
@@ -201,15 +159,19 @@ fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
     Ok(value)
 }
 
+pub(super) fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
+    serde_json::from_slice(&response.body).map_err(|_| ClientError::Unsupported)
+}
+
 /// A response with any status.
 pub(super) struct ApiResponse {
-    status: StatusCode,
+    pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
     pub(super) body: Bytes,
 }
 
 impl ApiResponse {
-    fn into_result(self) -> Result<Self, ClientError> {
+    pub(super) fn into_result(self) -> Result<Self, ClientError> {
         if self.status.is_success() {
             return Ok(self);
         }

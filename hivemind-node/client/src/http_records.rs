@@ -3,26 +3,28 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::STALE_SINCE;
 use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
 use hivemind_records::{
-    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError,
-    RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
+    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand,
+    RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
 };
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::region::RegionName;
-use http::{HeaderValue, Method};
-use serde::de::DeserializeOwned;
+use http::HeaderValue;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::http_client::{ApiResponse, HttpClient};
-use super::request::{ApiRequest, IDEMPOTENCY_KEY, duration_parameter, percent_encoded};
+use super::http_client::{ApiResponse, HttpClient, parse};
+use super::request::{ApiRequest, IDEMPOTENCY_KEY};
+use super::routes::{self, Route};
 use super::{ClientError, Consistency};
 
 /// How long a node may wait for records.
 const WAIT: Duration = Duration::from_secs(30);
+/// The maximum size of a request with several records.
+const MAX_BATCH_BYTES: usize = 1 << 20;
 
 /// Records that a reader of a consumer got.
 type Delivered = Vec<(Delivery, Arc<Record>)>;
@@ -35,8 +37,7 @@ impl HttpClient {
             RegionCommand::ConfigureStream { stream, config, is_new } => {
                 let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = *config;
                 let body = model::StreamBody { table: is_table, keep_s: max_age_ms.map(seconds), max_records, max_bytes };
-                let request =
-                    Path::new(region, &format!("/streams/{stream}")).request(Method::PUT).json(&body).if_revision(is_new.then_some(0));
+                let request = routes::stream(stream).in_region(region).put().json(&body).if_revision(is_new.then_some(0));
                 match self.send(&request).await {
                     Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::Changed) => {
                         Ok(RegionResult::Refused(RegionError::StreamExists { stream: stream.clone() }))
@@ -44,11 +45,11 @@ impl HttpClient {
                     result => result.map(|_| RegionResult::Done),
                 }
             }
-            RegionCommand::DeleteStream { stream } => self.delete(Path::new(region, &format!("/streams/{stream}"))).await,
+            RegionCommand::DeleteStream { stream } => self.delete(routes::stream(stream).in_region(region)).await,
             RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
                 let ConsumerConfig { filter, ack_timeout_ms, max_attempts, max_pending, secret } = config;
                 if secret.is_some() {
-                    return Err(ClientError::Unsupported);
+                    return Err(ClientError::NeedsNode);
                 }
                 let body = model::ConsumerBody {
                     filter: Some(filter.to_string()),
@@ -57,22 +58,25 @@ impl HttpClient {
                     max_pending: Some(*max_pending),
                     from: start.map(start_text),
                 };
-                let path = Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"));
-                self.send(&path.request(Method::PUT).json(&body)).await.map(|_| RegionResult::Done)
+                let path = routes::consumer(stream, consumer).in_region(region);
+                self.send(&path.put().json(&body)).await.map(|_| RegionResult::Done)
             }
-            RegionCommand::DeleteConsumer { stream, consumer } => {
-                self.delete(Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"))).await
+            RegionCommand::DeleteConsumer { stream, consumer } => self.delete(routes::consumer(stream, consumer).in_region(region)).await,
+            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => {
+                let route = routes::renew_key(stream, subject).in_region(region).with_ttl(Duration::from_millis(*lifetime_ms));
+                match self.send(&route.post().if_revision(Some(revision.0))).await {
+                    Err(ClientError::Rejected(problem)) => refused_write(problem),
+                    result => result.map(|_| RegionResult::Done),
+                }
             }
-            RegionCommand::Renew { .. }
-            | RegionCommand::Fetch { .. }
-            | RegionCommand::Expire
-            | RegionCommand::BeginTerm
-            | RegionCommand::Runs(_) => Err(ClientError::Unsupported),
+            RegionCommand::Fetch { .. } | RegionCommand::Expire | RegionCommand::BeginTerm | RegionCommand::Runs(_) => {
+                Err(ClientError::NeedsNode)
+            }
         }
     }
 
-    async fn delete(&self, path: Path) -> Result<RegionResult, ClientError> {
-        self.send(&path.request(Method::DELETE)).await.map(|_| RegionResult::Done)
+    async fn delete(&self, path: Route) -> Result<RegionResult, ClientError> {
+        self.send(&path.delete()).await.map(|_| RegionResult::Done)
     }
 
     async fn write(
@@ -82,24 +86,24 @@ impl HttpClient {
         records: &[NewRecord],
         batch: Option<u128>,
     ) -> Result<RegionResult, ClientError> {
-        let path = format!("/streams/{stream}/records");
-        let mut request = match records {
+        check_sizes(records.iter().map(|record| &record.body))?;
+        let path = routes::records(stream).in_region(region);
+        let request = match records {
             // The content is sent as it is.
             [record] if !record.is_deletion => {
-                let ttl = record.lifetime_ms.map(|time| duration_parameter(Duration::from_millis(time)));
-                let path = Path::new(region, &format!("{path}/{}", percent_encoded(record.subject.as_str()))).and("ttl", ttl);
-                ApiRequest { body: record.body.clone(), ..path.request(Method::POST) }
-                    .if_revision(record.expected.map(|expected| expected.0))
+                let path = path.for_subject(&record.subject).with_ttl(record.lifetime_ms.map(Duration::from_millis));
+                ApiRequest { body: record.body.clone(), ..path.post() }.if_revision(record.expected.map(|expected| expected.0))
             }
             _ => {
                 let records = records.iter().map(record_to_write).collect();
-                Path::new(region, &path).request(Method::POST).json(&model::RecordBatch { records })
+                path.post().json(&model::RecordBatch { records })
             }
         };
-        if let Some(batch) = batch {
-            request = request.idempotency_key(batch);
-        }
-        match self.send(&request).await {
+        let response = match batch {
+            Some(batch) => self.send_until_decided(&request.idempotency_key(batch)).await,
+            None => self.send(&request).await,
+        };
+        match response {
             Ok(response) => {
                 let model::Written { revision, count } = parse(&response)?;
                 Ok(RegionResult::Written { first: Revision(revision + 1 - u64::from(count).min(revision)), written: count })
@@ -110,16 +114,14 @@ impl HttpClient {
     }
 
     pub(super) async fn queue(&self, region: &str, stream: &StreamName, events: &[NewRecord], key: &str) -> Result<(), ClientError> {
-        let path = format!("/host/queue/{stream}");
+        let path = routes::queue(stream).in_region(region);
         let request = match events {
             // JSON could make a large content too large.
             [NewRecord { subject, body, expected: None, lifetime_ms: None, is_deletion: false }] => {
-                let path = Path::new(region, &format!("{path}/{}", percent_encoded(subject.as_str())));
-                ApiRequest { body: body.clone(), ..path.request(Method::POST) }
+                let path = path.for_subject(subject);
+                ApiRequest { body: body.clone(), ..path.post() }
             }
-            _ => Path::new(region, &path)
-                .request(Method::POST)
-                .json(&model::RecordBatch { records: events.iter().map(record_to_write).collect() }),
+            _ => path.post().json(&model::RecordBatch { records: events.iter().map(record_to_write).collect() }),
         };
         // The node refuses an empty key, and states the rule.
         let key = HeaderValue::from_str(key).unwrap_or(HeaderValue::from_static(""));
@@ -136,12 +138,11 @@ impl HttpClient {
     ) -> Result<Option<Revision>, ClientError> {
         let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000).ok();
         let Some(time) = time.and_then(|time| time.format(&Rfc3339).ok()) else { return Ok(None) };
-        let path = Path::new(region, &format!("/streams/{stream}/records")).and("from", Some(time)).and("limit", Some(1));
-        let page: model::RecordPage =
-            match self.send(&path.and("consistency", Some(consistency_text(consistency))).request(Method::GET)).await {
-                Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::BadQuery) => return Ok(None),
-                response => parse(&response?)?,
-            };
+        let path = routes::records(stream).in_region(region).with("from", time).with("limit", 1);
+        let page: model::RecordPage = match self.send(&path.with("consistency", consistency_text(consistency)).get()).await {
+            Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::BadQuery) => return Ok(None),
+            response => parse(&response?)?,
+        };
         Ok(Some(Revision(page.records.first().map_or(page.next.saturating_add(1), |first| first.revision))))
     }
 
@@ -153,20 +154,20 @@ impl HttpClient {
         consistency: Consistency,
     ) -> Result<(RegionAnswer, Option<Timestamp>), ClientError> {
         let consistency = consistency_text(consistency);
-        let get = async |path: Path| self.send(&path.and("consistency", Some(consistency)).request(Method::GET)).await;
+        let get = async |path: Route| self.send(&path.with("consistency", consistency).get()).await;
         match query {
             RegionQuery::Newest { stream, filter, prefix, after, limit } => {
-                let path = Path::new(region, "/kv").and("table", Some(stream)).and("filter", Some(filter)).and("prefix", Some(prefix));
-                let response = get(path.and("after", after.as_ref()).and("limit", Some(limit))).await?;
+                let path = routes::keys(stream).in_region(region).with("filter", filter).with("prefix", prefix);
+                let response = get(path.with_optional("after", after.as_ref()).with("limit", limit)).await?;
                 let model::KeyPage { records, revision, next } = parse(&response)?;
                 let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
                 let (through, has_more) = (Revision(revision), next.is_some());
                 Ok((RegionAnswer::Records { records, through, has_gap: false, has_more }, stale_since(&response)))
             }
             RegionQuery::Records { stream, filter, from, limit, wait } => {
-                let path = Path::new(region, &format!("/streams/{stream}/records")).and("filter", Some(filter));
-                let path = path.and("from", Some(start_text(*from))).and("limit", Some(limit));
-                let path = if *wait { path.waiting() } else { path };
+                let path = routes::records(stream).in_region(region).with("filter", filter);
+                let path = path.with("from", start_text(*from)).with("limit", limit);
+                let path = if *wait { path.waiting(WAIT) } else { path };
                 let response = get(path).await?;
                 let model::RecordPage { records, gap, next, more } = parse(&response)?;
                 let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
@@ -174,16 +175,16 @@ impl HttpClient {
                 Ok((RegionAnswer::Records { records, through, has_gap, has_more: more }, stale_since(&response)))
             }
             RegionQuery::Streams => {
-                let model::Streams { streams } = parse(&get(Path::new(region, "/streams")).await?)?;
+                let model::Streams { streams } = parse(&get(routes::streams().in_region(region)).await?)?;
                 Ok((RegionAnswer::Streams(streams.iter().map(stream_status).collect::<Result<_, _>>()?), None))
             }
             RegionQuery::Consumers { stream } => {
-                let response = get(Path::new(region, &format!("/streams/{stream}/consumers"))).await?;
+                let response = get(routes::consumers(stream).in_region(region)).await?;
                 let model::Consumers { consumers } = parse(&response)?;
                 Ok((RegionAnswer::Consumers(consumers.iter().map(consumer_status).collect::<Result<_, _>>()?), None))
             }
             RegionQuery::FailedRecords { stream, consumer } => {
-                let response = get(Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"))).await?;
+                let response = get(routes::consumer(stream, consumer).in_region(region)).await?;
                 let model::ConsumerDetail { failed_records, .. } = parse(&response)?;
                 let failed = failed_records.into_iter().map(|failed| {
                     let model::FailedRecord { revision, subject, time_ms, attempts } = failed;
@@ -192,7 +193,7 @@ impl HttpClient {
                 Ok((RegionAnswer::FailedRecords(failed.collect::<Result<_, ClientError>>()?), None))
             }
             RegionQuery::Exact { .. } | RegionQuery::ConsumerReady { .. } | RegionQuery::ReaderSecret { .. } | RegionQuery::Runs(_) => {
-                Err(ClientError::Unsupported)
+                Err(ClientError::NeedsNode)
             }
         }
     }
@@ -214,7 +215,7 @@ impl HttpClient {
             returned: revisions(Settlement::Returned).collect(),
             ..model::FetchBody::default()
         };
-        let path = format!("/streams/{stream}/consumers/{consumer}/fetch");
+        let path = routes::fetch(stream, consumer).in_region(region);
         // One request can have only one delay for failed records.
         let mut delays: Vec<u64> = settled.iter().filter_map(|(_, settlement)| failure_delay(*settlement)).collect();
         delays.sort_unstable();
@@ -224,13 +225,12 @@ impl HttpClient {
             body.retry_after_s = Some(u32::try_from(seconds(*delay)).unwrap_or(u32::MAX));
             if number + 1 < delays.len() {
                 let settled = model::FetchBody { max: Some(0), reader: reader.clone(), ..std::mem::take(&mut body) };
-                has_gap |= parse::<model::Fetched>(&self.send(&Path::new(region, &path).request(Method::POST).json(&settled)).await?)?.gap;
+                has_gap |= parse::<model::Fetched>(&self.send(&path.clone().post().json(&settled)).await?)?.gap;
             }
         }
         (body.max, body.reader) = (Some(max), reader);
-        let path = Path::new(region, &path);
-        let path = if waits { path.waiting() } else { path };
-        let model::Fetched { records, gap } = parse(&self.send(&path.request(Method::POST).json(&body)).await?)?;
+        let path = if waits { path.waiting(WAIT) } else { path };
+        let model::Fetched { records, gap } = parse(&self.send(&path.post().json(&body)).await?)?;
         let delivered = records.into_iter().map(|delivered| {
             let record = record(delivered.record)?;
             Ok((Delivery { revision: record.revision, attempt: delivered.attempt }, record))
@@ -246,38 +246,18 @@ fn failure_delay(settlement: Settlement) -> Option<u64> {
     }
 }
 
-/// A path with its query.
-struct Path {
-    path: String,
-    wait: Duration,
-}
-
-impl Path {
-    fn new(region: &str, path: &str) -> Self {
-        Path { path: ["/api/v1", path].concat(), wait: Duration::ZERO }.and("region", (region != RegionName::GLOBAL).then_some(region))
-    }
-
-    /// Adds a parameter.
-    fn and(mut self, name: &str, value: Option<impl ToString>) -> Self {
-        if let Some(value) = value {
-            let separator = if self.path.contains('?') { '&' } else { '?' };
-            self.path += &format!("{separator}{name}={}", percent_encoded(&value.to_string()));
+/// A node may close the connection during a large upload, and the outcome would seem to be unknown.
+pub(super) fn check_sizes<'a>(bodies: impl Iterator<Item = &'a Bytes>) -> Result<(), ClientError> {
+    let mut total = 0;
+    for body in bodies {
+        total += body.len();
+        if body.len() > MAX_BODY_BYTES || total > MAX_BATCH_BYTES {
+            let detail =
+                format!("a value can have {MAX_BODY_BYTES} bytes, and all values of a request {MAX_BATCH_BYTES}; nothing was changed");
+            return Err(ClientError::rejected(ApiErrorKind::TooLarge, detail));
         }
-        self
     }
-
-    /// Lets the node wait for records.
-    fn waiting(self) -> Self {
-        Path { wait: WAIT, ..self.and("wait", Some(format!("{}s", WAIT.as_secs()))) }
-    }
-
-    fn request(self, method: Method) -> ApiRequest {
-        ApiRequest { wait: self.wait, ..ApiRequest::new(method, self.path) }
-    }
-}
-
-fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
-    serde_json::from_slice(&response.body).map_err(|_| ClientError::Unsupported)
+    Ok(())
 }
 
 /// Rounded up, so that nothing is removed too early.
@@ -333,7 +313,7 @@ fn record_to_write(record: &NewRecord) -> model::NewRecord {
     }
 }
 
-fn record(record: model::Record) -> Result<Arc<Record>, ClientError> {
+pub(super) fn record(record: model::Record) -> Result<Arc<Record>, ClientError> {
     let body = match (record.text, record.base64) {
         (Some(text), _) => text.into_bytes(),
         (None, Some(base64)) => BASE64.decode(base64.as_bytes()).map_err(|_| ClientError::Unsupported)?,

@@ -41,10 +41,14 @@ impl KeyClient<'_> {
     }
 
     /// A change of sessions has an empty outcome.
-    async fn propose(&self, command: &LaterCommand) -> Result<Outcome, ClientError> {
+    pub(crate) async fn propose(&self, command: &LaterCommand) -> Result<Outcome, ClientError> {
         self.require_feature()?;
         for _ in 0..FEATURE_WAIT.0 {
-            match self.node.propose_encoded(&self.region, later::encode(command)).await {
+            let proposal = match self.region.is_patient {
+                true => self.node.propose_patiently(&self.region, later::encode(command)),
+                false => self.node.propose_encoded(&self.region, later::encode(command)),
+            };
+            match proposal.await {
                 Err(ClientError::Unsupported) => tokio::time::sleep(FEATURE_WAIT.1).await,
                 Err(error) => return Err(error),
                 Ok(result) => {

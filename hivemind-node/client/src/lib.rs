@@ -1,24 +1,36 @@
 //! The client of regions and of the HTTP API, for programs, for the tool and for the node itself.
 //!
 //! A [`RegionClient`] sends its requests with an [`HttpClient`], or through a node in the same process ([`NodeAccess`]).
-//! An [`Endpoint`] has the connections to one node. The tool uses it too, because it needs all routes, and has its own messages.
+//! An [`Endpoint`] has the connections to one node. The tool uses it too, because it has its own messages. Both take their
+//! paths from [`routes`].
 
 mod consumer_reader;
 mod endpoint;
+mod error;
+mod failover;
 mod http_client;
 mod http_records;
 mod key_client;
 mod key_pages;
+mod keys;
+mod lock;
+mod lock_table;
 mod node_access;
 mod queue;
+mod renewals;
 mod request;
 mod retry;
 mod role_api;
+pub mod routes;
 mod server_address;
+mod services;
+mod session;
 mod shared_reads;
 mod socket_owner;
+mod transaction;
 mod watch_cursor;
 mod watcher;
+mod worker;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::sync::Arc;
@@ -26,6 +38,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+#[doc(inline)]
+pub use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
+use hivemind_records::EVENTS;
 pub use hivemind_records::later;
 #[doc(inline)]
 pub use hivemind_records::{
@@ -33,152 +48,38 @@ pub use hivemind_records::{
     RegionCommand, RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus,
     Subject, SubjectError, SubjectFilter,
 };
-use hivemind_records::{DEFAULT_TABLE, EVENTS};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::region::RegionName;
-use thiserror::Error;
 use tokio::time::{Instant, sleep};
 
 pub use self::consumer_reader::ConsumerReader;
 pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
+pub use self::error::ClientError;
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 pub use self::key_client::KeyClient;
 pub use self::key_pages::{KeyPages, RecordSelection};
+pub use self::keys::KeyValue;
+pub use self::lock::{Lock, LockRequest};
 pub use self::node_access::{Answered, BoxFuture, Changed, NodeAccess, NodeSide};
+pub use self::renewals::Lost;
 pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
+pub use self::services::{Instance, Registration};
+pub use self::session::{Session, SessionRequest};
 pub use self::shared_reads::{ReadKey, SharedAnswer, SharedReads};
 pub use self::socket_owner::daemon_user_and_group;
+pub use self::transaction::Transaction;
 pub use self::watch_cursor::WatchCursor;
 pub use self::watcher::{RecordWatcher, TableWatcher};
-use hivemind_api::model::ApiErrorBody;
+pub use self::worker::{Job, retry_delay};
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// A batch of unknown outcome is sent again for this time.
 const WRITE_REPETITION: Duration = Duration::from_secs(15);
-
-/// Why a request to a region failed.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum ClientError {
-    /// The region refused the request, and nothing was changed.
-    #[error(transparent)]
-    Refused(#[from] RegionError),
-    /// The name of a stream or consumer is invalid.
-    #[error(transparent)]
-    Name(#[from] StreamNameError),
-    /// A subject, key or filter is invalid.
-    #[error(transparent)]
-    Subject(#[from] SubjectError),
-    /// The region has reached its maximum size. In its large streams, only deletions are possible.
-    #[error("the region is full: it has {bytes} bytes of {limit}; delete records, or lower the limits of its large streams")]
-    Full {
-        /// The size of its records in bytes.
-        bytes: u64,
-        /// The maximum size in bytes.
-        limit: u64,
-    },
-    /// The disk of the leader is almost full. Only deletions are possible.
-    #[error(
-        "the disk of the region's leader is almost full, so this stream accepts only deletions; free some space there: `hivemind problems`"
-    )]
-    NoDiskSpace,
-    /// The request is too large. Nothing was changed.
-    #[error("the request has {bytes} bytes; the limit is {limit}; write fewer records at once")]
-    TooLarge {
-        /// The size of the request in bytes.
-        bytes: u64,
-        /// The maximum size in bytes.
-        limit: u64,
-    },
-    /// Too many requests wait. Nothing was changed.
-    #[error("the region has too many requests to answer; try again later, with fewer at a time")]
-    Busy,
-    /// The cluster has no region with this name.
-    #[error("the region {region} does not exist; `hivemind region list` shows all")]
-    NoSuchRegion {
-        /// The name that was requested.
-        region: Arc<str>,
-    },
-    /// Too few hosts take part in the region, so it has no voters yet.
-    #[error("the region {region} waits for more hosts that take part in it: `hivemind region show {region}`")]
-    NotReady {
-        /// The name of the region.
-        region: Arc<str>,
-    },
-    /// The region has no leader. Nothing was changed.
-    #[error(
-        "the region does not answer, because a majority of its voters is not reachable, or a copy has failed; `hivemind status` shows more"
-    )]
-    Unavailable,
-    /// There was no answer in time. The change may have happened, or may still happen.
-    #[error("the region did not answer in time, so the change may have happened or not; read the record before you try again")]
-    OutcomeUnknown,
-    /// A transaction has succeeded, but the region does not have all the values any more that it has read.
-    #[error("the transaction was applied, but the region has dropped some of the values that it has read; do not send it again")]
-    AnswerForgotten,
-    /// The voters run a version that does not know the request.
-    #[error("the voters of the region run an older version of hivemind, which does not know this request")]
-    Unsupported,
-    /// Only for an [`HttpClient`](crate): no node answers. Nothing was changed.
-    #[error("{node}: {reason}")]
-    Unreachable {
-        /// The address of the node that was tried last.
-        node: String,
-        /// Why there is no answer.
-        reason: String,
-    },
-    /// Only for an [`HttpClient`](crate): the node refused the request, for a reason that has no variant here. Nothing was changed.
-    #[error("{}", .0.detail)]
-    Rejected(Box<ApiErrorBody>),
-    /// The queue of the host has no room for the events. None of them was queued.
-    #[error(
-        "the queue of this host is full: with these events, those for the region would take more than {}; nothing was queued. Wait for the \
-         link, look for refused events with `hivemind queue show`, or raise `max_queue_size`",
-        hivemind_types::size_text::format(*limit)
-    )]
-    QueueFull {
-        /// The maximum size in bytes.
-        limit: u64,
-    },
-    /// The host cannot queue events, for example because its disk fails.
-    #[error("the queue of this host cannot be used: {reason}")]
-    QueueUnusable {
-        /// Why the queue cannot be used.
-        reason: String,
-    },
-    /// No voter answers, and the read needs keys that the copy on this host leaves out. They may exist.
-    #[error(
-        "no voter answers, and this host has copied only the keys in {prefixes}; read within these, or change `copy_prefixes` while a voter answers"
-    )]
-    NotCopied {
-        /// The prefixes of the copy, with commas between them.
-        prefixes: String,
-    },
-    /// The voters of the region are on a ship, and this node is not. Nothing was changed.
-    #[error("the region {region} is in the site {site}, which is behind NAT; send the request to a host of that site")]
-    OnOtherShip {
-        /// The name of the region.
-        region: Arc<str>,
-        /// The name of the ship.
-        site: Arc<str>,
-    },
-}
-
-impl ClientError {
-    /// Whether the request needs records that no voter can read. The caller is not at fault, and it can succeed after their salvage.
-    pub fn is_about_lost_records(&self) -> bool {
-        match self {
-            ClientError::Refused(error) => error.is_about_lost_records(),
-            ClientError::Rejected(problem) => problem.is_about_lost_records(),
-            _ => false,
-        }
-    }
-}
 
 /// Whether a read must include everything that was acknowledged before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -191,7 +92,16 @@ pub enum Consistency {
     Stale,
 }
 
-/// A client of one region. Cheap to clone.
+/// A client of one region, through an embedded node or over HTTP. Cheap to clone.
+///
+/// | subject | methods |
+/// |---|---|
+/// | keys | [`get`](Self::get), [`put`](Self::put), [`get_json`](Self::get_json), [`put_json`](Self::put_json), [`delete`](Self::delete), [`list`](Self::list), [`watch_keys`](Self::watch_keys), [`transaction`](Self::transaction) |
+/// | one at a time | [`lock`](Self::lock), [`leader`](Self::leader), [`session`](Self::session) |
+/// | streams | [`create_stream`](Self::create_stream), [`append`](Self::append), [`queue`](Self::queue), [`watch`](Self::watch), [`consume`](Self::consume) |
+/// | services | [`register`](Self::register), [`instances`](Self::instances) |
+///
+/// These methods repeat a change whose answer is lost, and it has its effect at most once.
 #[derive(Clone, Debug)]
 pub struct RegionClient {
     access: Access,
@@ -203,6 +113,10 @@ pub struct RegionClient {
     /// Whether the node's copies of tables can answer, and reads create them.
     uses_copies: bool,
     retry: Option<Arc<Retry>>,
+    /// The table of the methods for keys. `None`: the default one.
+    table: Option<StreamName>,
+    /// Whether the node repeats transactions and changes of sessions while their outcome is unknown.
+    is_patient: bool,
 }
 
 /// How a client reaches the region.
@@ -239,6 +153,10 @@ impl BatchIds {
 /// `RandomState` is the random generator of the standard library.
 fn random_number() -> u64 {
     RandomState::new().build_hasher().finish()
+}
+
+fn milliseconds(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Records that were written together.
@@ -282,6 +200,43 @@ impl Records {
 }
 
 impl RegionClient {
+    fn new(access: Access, region: &str, author: Arc<str>) -> Self {
+        RegionClient {
+            uses_copies: matches!(access, Access::Node(_)),
+            access,
+            region: region.into(),
+            author,
+            credential: None,
+            batches: Arc::new(BatchIds::new()),
+            retry: None,
+            table: None,
+            is_patient: false,
+        }
+    }
+
+    fn http(&self) -> Option<&HttpClient> {
+        match &self.access {
+            Access::Http(http) => Some(http),
+            Access::Node(_) => None,
+        }
+    }
+
+    fn node(&self) -> Result<&dyn ApiNode, ClientError> {
+        match &self.access {
+            Access::Node(node) => node.api_node().ok_or(ClientError::NeedsNode),
+            Access::Http(_) => Err(ClientError::NeedsNode),
+        }
+    }
+
+    fn key_client(&self) -> Result<KeyClient<'_>, ClientError> {
+        Ok(KeyClient { node: self.node()?, region: RegionClient { is_patient: true, ..self.clone() } })
+    }
+
+    /// Whether a call that waits should try again after this error. Until a node `has_answered`, its address may be wrong.
+    fn outlasts(&self, error: &ClientError, has_answered: bool) -> bool {
+        error.is_temporary() && self.access.is_running() && (has_answered || !matches!(error, ClientError::Unreachable { .. }))
+    }
+
     /// The same client that writes in the name of a user or program of this host: `AUTHOR on HOST`. Over HTTP, the node sets the name.
     #[must_use]
     pub fn with_author(self, author: &str) -> Self {
@@ -403,8 +358,8 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn write(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ClientError> {
-        let must_repeat = !matches!(&self.access, Access::Node(node) if node.repeats_commands());
-        let batch = must_repeat.then(|| self.batches.next());
+        let must_repeat = matches!(&self.access, Access::Node(node) if !node.repeats_commands());
+        let batch = (must_repeat || self.http().is_some()).then(|| self.batches.next());
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(&self.author), batch };
         let mut result = self.change_or_create(&command, true).await;
         let first_result = Instant::now();
@@ -429,30 +384,33 @@ impl RegionClient {
         }
     }
 
-    /// Sets a key of the table `kv`. Returns the new revision.
+    /// Creates a stream or table, unless it exists. Returns whether it is new.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn put(&self, key: &str, body: impl Into<Bytes>) -> Result<Revision, ClientError> {
-        let record = NewRecord::new(Subject::new(key)?, body.into());
-        Ok(self.write(&StreamName::new(DEFAULT_TABLE)?, vec![record]).await?.first)
+    pub async fn create_stream(&self, name: &str, config: StreamConfig) -> Result<bool, ClientError> {
+        match self.change_once(&RegionCommand::ConfigureStream { stream: StreamName::new(name)?, config, is_new: true }, true).await {
+            Err(ClientError::Refused(RegionError::StreamExists { .. })) => Ok(false),
+            result => result.map(|_| true),
+        }
     }
 
-    /// The newest record of a key of the table `kv`.
+    /// Adds a record to a stream. Returns its revision.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient, StreamConfig};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// region.create_stream("orders", StreamConfig::log(None)).await?;
+    /// region.append("orders", "eu.created", r#"{"id":1}"#).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn get(&self, key: &str) -> Result<Option<Arc<Record>>, ClientError> {
-        self.newest(&StreamName::new(DEFAULT_TABLE)?, key, Consistency::Latest).await
-    }
-
-    /// Deletes a key of the table `kv`. Returns whether it existed.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn delete(&self, key: &str) -> Result<bool, ClientError> {
-        let written = self.write(&StreamName::new(DEFAULT_TABLE)?, vec![NewRecord::deletion(Subject::new(key)?)]).await?;
-        Ok(written.count > 0)
+    pub async fn append(&self, stream: &str, subject: &str, body: impl Into<Bytes>) -> Result<Revision, ClientError> {
+        let record = NewRecord::new(Subject::new(subject)?, body.into());
+        Ok(self.write(&StreamName::new(stream)?, vec![record]).await?.first)
     }
 
     /// The newest record of a subject.

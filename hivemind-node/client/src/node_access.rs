@@ -12,7 +12,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 use tokio::time::{Instant, sleep_until};
 
-use crate::{Access, BatchIds, ClientError, Consistency, RegionClient};
+use crate::{Access, ApiNode, ClientError, Consistency, RegionClient};
 
 /// The minimum time between two questions whether a stream exists.
 const MISSING_STREAM_DELAY: Duration = Duration::from_secs(1);
@@ -79,6 +79,11 @@ pub trait NodeAccess: Debug + Send + Sync {
         Box::pin(async { Err(ClientError::Unsupported) })
     }
 
+    /// The same node, for transactions, sessions and services.
+    fn api_node(&self) -> Option<&dyn ApiNode> {
+        None
+    }
+
     /// The label of a credential, if the node knows it.
     fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>>;
 
@@ -113,8 +118,7 @@ pub trait NodeSide {
 
 impl NodeSide for RegionClient {
     fn of_node(node: Arc<dyn NodeAccess>, region: &str, author: Arc<str>) -> Self {
-        let (access, batches) = (Access::Node(node), Arc::new(BatchIds::new()));
-        RegionClient { access, region: region.into(), author, credential: None, batches, uses_copies: true, retry: None }
+        RegionClient::new(Access::Node(node), region, author)
     }
 
     fn without_copies(self) -> Self {

@@ -56,6 +56,11 @@ struct Progress {
 }
 
 impl Retry {
+    /// Whether the cluster has the features that it needs.
+    pub fn is_possible(view: &View) -> bool {
+        has_records_3(view)
+    }
+
     /// `None` without a key, or if the cluster lacks the feature. The same key with another `user`, path, condition or body is another request.
     ///
     /// # Errors

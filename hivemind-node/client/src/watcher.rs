@@ -35,6 +35,28 @@ impl RegionClient {
         Ok(false)
     }
 
+    /// Follows the keys with a prefix: first all that exist, and then each change. It continues after a failure, and misses no change.
+    ///
+    /// If the table has dropped changes meanwhile, all keys come again. Like the first ones, they begin with [`Records::has_gap`].
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// let mut watcher = region.watch_keys("settings/");
+    /// loop {
+    ///     for record in watcher.next().await?.records {
+    ///         println!("{} is now {:?}", record.subject, record.body);
+    ///     }
+    /// }
+    /// # }
+    /// ```
+    pub fn watch_keys(&self, prefix: &str) -> RecordWatcher {
+        let filter = RecordSelection::filter_for_prefix(prefix);
+        let mut cursor = WatchCursor::new(RecordSelection::new(self.table(), filter).with_prefix(prefix), ReadStart::Oldest);
+        cursor.list(Consistency::Latest);
+        RecordWatcher { client: self.clone(), cursor, has_started: false, is_position_known: true, page: WATCH_BATCH }
+    }
+
     /// Reads the selected keys of a table with a quorum. Returns them, and a watcher for their changes.
     ///
     /// # Errors

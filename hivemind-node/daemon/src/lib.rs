@@ -260,7 +260,8 @@ fn bind_http(
         None => http,
     };
     let listener = HttpListener::bind(http)?.with_socket(socket)?.with_data_dir(&settings.data_dir);
-    let listener = listener.with_certificate_files(prepared.certificate.clone()).with_plain_loopback();
+    let listener =
+        listener.with_certificate_files(prepared.certificate.clone()).with_plain_loopback().with_limit_on_loopback(prepared.has_max_rate);
     let listener = prepared.metrics_listen.iter().cloned().fold(listener, HttpListener::with_metrics_at);
     Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)))
 }

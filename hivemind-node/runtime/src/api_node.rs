@@ -15,7 +15,7 @@ use hivemind_types::wire::command::{Command, Outcome};
 use hivemind_types::wire::grants::{Grants, Right};
 use tokio::time::timeout;
 
-use crate::handle::{NodeHandle, ask_later, propose_encoded};
+use crate::handle::{NodeHandle, ask_later, propose_encoded, propose_patiently};
 
 /// A new session waits this long for the report of a reboot.
 const BOOT_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -80,6 +80,10 @@ impl ApiNode for NodeHandle {
 
     fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
         Box::pin(propose_encoded(self, client, command))
+    }
+
+    fn propose_patiently<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
+        Box::pin(propose_patiently(self, client, command))
     }
 
     fn ask_later<'a>(

@@ -24,6 +24,7 @@ pub mod registry;
 pub mod runs;
 mod seeds;
 mod services;
+mod state_machine;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
@@ -41,3 +42,4 @@ pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
 pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;
+pub use state_machine::{Replicated, StateMachine, StateMachineError};

@@ -91,6 +91,8 @@ pub(super) struct AppState {
     pub(super) has_former_names: bool,
     /// Whether clients on loopback may use plain HTTP, although the main address has TLS.
     pub(super) has_plain_loopback: bool,
+    /// Whether the rate limit also applies to programs on this machine.
+    pub(super) limits_loopback: bool,
     pub(super) last_backup: Arc<LastBackup>,
     pub(super) inquiries: Inquiries,
     /// `None` unless a daemon runs the server.
@@ -201,6 +203,7 @@ impl AppState {
             shutdown,
             has_former_names: false,
             has_plain_loopback: false,
+            limits_loopback: limits.has_own_rate(),
             last_backup: Arc::default(),
             inquiries: Inquiries::default(),
             daemon: None,

@@ -119,7 +119,9 @@ async fn negotiate(
     pipeline: &RequestPipeline,
     handshaker: &TlsHandshaker,
 ) -> Result<Negotiated, TlsHandshakeError> {
-    pipeline.app().check_rate(ClientAddr::Tcp(client)).map_err(|_| TlsHandshakeError::TooMany)?;
+    if pipeline.app().limits_loopback || !ClientAddr::Tcp(client).is_loopback() {
+        pipeline.app().check_rate(ClientAddr::Tcp(client)).map_err(|_| TlsHandshakeError::TooMany)?;
+    }
     handshaker.negotiate(stream).await
 }
 

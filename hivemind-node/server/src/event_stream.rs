@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
-use axum::http::{HeaderName, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::response::Response;
+use hivemind_api::model::ApiErrorKind;
+use hivemind_api::{FAIL_FAST, PREFER_COMPLETE};
 use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
@@ -15,7 +17,7 @@ use super::api_error::ApiError;
 use super::app_state::{AppState, ShutdownSignal};
 use super::authorization::AuthorizedCredential;
 use super::body::ChannelBody;
-use super::request_context::RequestContext;
+use super::request_context::{RequestContext, accepts};
 use super::response;
 use super::response_budget::Reservation;
 
@@ -171,4 +173,21 @@ fn respond(request: &RequestContext, writing: Writing, chunks_out: mpsc::Receive
     // nginx would otherwise collect events until its buffer is full.
     response.headers_mut().insert(HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));
     Ok(response)
+}
+
+/// The position of a client that may be an `EventSource` that connects again. The tool sends headers that such a client cannot set.
+pub(super) fn reconnection(method: &Method, headers: &HeaderMap) -> Option<String> {
+    let position = headers.get("last-event-id")?.to_str().ok()?;
+    let handles_errors = headers.contains_key(FAIL_FAST) || headers.contains_key(PREFER_COMPLETE.0);
+    (method == Method::GET && accepts(headers, response::EVENT_STREAM_TYPE) && !handles_errors).then(|| position.to_owned())
+}
+
+/// An `EventSource` ends for good after any status but 200. So an error that passes is a stream that reports it, and ends.
+pub(super) fn try_again(error: &ApiError, position: &str) -> Option<Response> {
+    if error.is_about_lost_records || !matches!(error.kind, ApiErrorKind::NoQuorum | ApiErrorKind::Unavailable | ApiErrorKind::TooMany) {
+        return None;
+    }
+    let data = serde_json::json!({ "reason": error.detail });
+    let delay_ms = error.retry_after.unwrap_or(1) * 1000;
+    Some(response::text(response::EVENT_STREAM_TYPE, format!("retry: {delay_ms}\nevent: unavailable\nid: {position}\ndata: {data}\n\n")))
 }

@@ -40,7 +40,8 @@ pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
     generator.subschema_for::<model::LoggedEvent>();
     generator.subschema_for::<model::HostRemoved>();
     generator.subschema_for::<model::SyncCompleted>();
-    let schemas = generator.take_definitions(true);
+    let mut schemas = generator.take_definitions(true);
+    schemas.values_mut().for_each(describe_defaults);
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -55,6 +56,22 @@ pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
             "securitySchemes": { "bearer": { "type": "http", "scheme": "bearer" } },
         },
     })
+}
+
+/// `openapi-typescript` requires each field that has a `default`. So in requests, which take no unknown fields, the text states it instead.
+fn describe_defaults(schema: &mut Value) {
+    if schema["additionalProperties"] != false {
+        return;
+    }
+    let properties = schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
+    for property in properties.filter_map(Value::as_object_mut) {
+        let default = property.remove("default").filter(|default| !default.is_null());
+        if let (Some(default), Some(Value::String(text))) = (default, property.get_mut("description"))
+            && !text.contains("Default")
+        {
+            *text += &format!(" Default: `{default}`.");
+        }
+    }
 }
 
 fn method_name(method: Method) -> &'static str {
@@ -98,7 +115,7 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
     match &operation.body {
         Some(RequestBody::Json { schema, required }) => description["requestBody"] = json_body(schema(generator), *required),
         Some(RequestBody::Batch(schema) | RequestBody::Entry(schema)) => description["requestBody"] = json_body(schema(generator), true),
-        Some(RequestBody::Content) => description["requestBody"] = json!({ "required": false, "content": { CONTENT_TYPE: {} } }),
+        Some(RequestBody::Content) => description["requestBody"] = json!({ "required": false, "content": bytes_content() }),
         None => {}
     }
     description
@@ -107,7 +124,11 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
 fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
     let mut content = match operation.response {
         ResponseBody::Json(schema) => json!({ "application/json": { "schema": schema(generator) } }),
-        ResponseBody::Content => json!({ CONTENT_TYPE: {}, "application/json": { "schema": generator.subschema_for::<model::Record>() } }),
+        ResponseBody::Content => {
+            let mut content = bytes_content();
+            content["application/json"] = json!({ "schema": generator.subschema_for::<model::Record>() });
+            content
+        }
         ResponseBody::Text("application/json") => json!({ "application/json": { "schema": { "type": "object" } } }),
         ResponseBody::Text(media_type) => {
             let mime_type = media_type.split(';').next().unwrap_or(media_type);
@@ -151,6 +172,11 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
         responses[status.to_string()] = json!({ "description": names.join(", "), "content": content });
     }
     responses
+}
+
+/// Generators skip an operation whose body has no schema.
+fn bytes_content() -> Value {
+    json!({ CONTENT_TYPE: { "schema": { "type": "string", "format": "binary" } } })
 }
 
 fn header(description: &str) -> Value {

@@ -100,6 +100,12 @@ pub(super) const REGION: Parameter = Parameter::in_query(
 );
 pub(super) const WAIT: Parameter =
     Parameter::in_query("wait", "Wait up to this time for something new, such as `30s`. At most one minute.", &[Pattern(DURATION_PATTERN)]);
+/// A generated client expects the first media type of a response, and sends the default of this parameter.
+pub(super) const ACCEPT_RECORD: Parameter = header(
+    "Accept",
+    "`application/json` gets the whole record. Without this header, the response is only the value.",
+    &[DefaultText("application/json")],
+);
 pub(super) const IF_MATCH: Parameter = header(
     "If-Match",
     "Only if the newest record has one of these revisions: `\"17\"`. `*`: only if there is one.",

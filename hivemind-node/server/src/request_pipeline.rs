@@ -23,6 +23,7 @@ use super::authorization::{PresentedCredential, bearer};
 use super::body::Upload;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
+use super::event_stream;
 use super::open_connections::{OpenConnection, Phase};
 use super::request_context::accepts;
 use super::request_id::REQUEST_ID;
@@ -98,13 +99,17 @@ impl RequestPipeline {
         let upload = (!request.body().is_end_stream()).then(|| request.extensions_mut().get_or_insert_default::<Upload>().clone());
         let says_close = |value: &HeaderValue| value.as_bytes().windows(5).any(|word| word.eq_ignore_ascii_case(b"close"));
         let may_continue = request.version() == Version::HTTP_11 && !request.headers().get_all(header::CONNECTION).iter().any(says_close);
+        let reconnection = event_stream::reconnection(&method, request.headers());
         let mut response = match self.check(client, &request) {
             Ok(()) => self.route(client, credential.as_ref(), request).await,
             Err(error) => error.into_response(),
         };
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
             response = match &self.api {
-                Api::Own(_) | Api::Metrics(_) => error.write_to(response, &id),
+                Api::Own(_) | Api::Metrics(_) => {
+                    let stream = reconnection.and_then(|position| event_stream::try_again(&error, &position));
+                    stream.unwrap_or_else(|| error.write_to(response, &id))
+                }
                 Api::OfRole(api) => {
                     let mut refusal = api.refusal(error.status(), &error.detail).map(Body::from);
                     refusal.headers_mut().extend(error.retry_after.map(|seconds| (header::RETRY_AFTER, HeaderValue::from(seconds))));
@@ -161,7 +166,8 @@ impl RequestPipeline {
     fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
         // The limit of streams applies to these. After a change, all of them ask again at once. The clients of a role expect no rate limit.
         let is_of_role = matches!(self.api, Api::OfRole(_));
-        if !(client.is_loopback() && !origin_check::is_forwarded(request.headers()) && (is_of_role || is_watch(request))) {
+        let is_local = client.is_loopback() && !origin_check::is_forwarded(request.headers());
+        if !(is_local && (!self.app.limits_loopback || is_of_role || is_watch(request))) {
             self.app.check_rate(client)?;
         }
         if self.is_plaintext {

@@ -64,6 +64,7 @@ pub struct HttpListener {
     socket: Option<UnixSocket>,
     plaintext: Vec<TcpListener>,
     has_plain_loopback: bool,
+    limits_loopback: bool,
     /// `None` if another listener gets the connections to loopback.
     loopback: Option<TcpListener>,
     metrics_addresses: Vec<Box<dyn LateAddress>>,
@@ -112,6 +113,7 @@ impl HttpListener {
             socket: None,
             plaintext,
             has_plain_loopback: false,
+            limits_loopback: false,
             loopback: None,
             metrics_addresses: Vec::new(),
             last_backup: Arc::default(),
@@ -169,6 +171,12 @@ impl HttpListener {
         HttpListener { daemon: Some(requests), ..self }
     }
 
+    /// Whether the rate limit applies to loopback even if it has its default value.
+    #[must_use]
+    pub fn with_limit_on_loopback(self, limits_loopback: bool) -> Self {
+        HttpListener { limits_loopback, ..self }
+    }
+
     /// Adds the routes by which the console of `hivemind-lite` controls its nodes.
     #[must_use]
     pub fn with_lite(self, lite: Option<Weak<dyn LiteNodes>>) -> Self {
@@ -205,6 +213,7 @@ impl HttpListener {
         let mut app = AppState::new(handle.clone(), self.settings, web_hooks, self.journal, tasks.clone(), ShutdownSignal(shutdown));
         app.has_former_names = self.has_former_names;
         app.has_plain_loopback = self.has_plain_loopback;
+        app.limits_loopback |= self.limits_loopback;
         app.last_backup = self.last_backup;
         app.daemon = self.daemon;
         app.lite = self.lite;

@@ -123,7 +123,7 @@ pub struct HttpLimits {
     /// loopback and of other computers have separate limits, and a remote network may have an eighth. All together leave 2,048 of the files
     /// that the process may open. Default: 10,000.
     pub streams: usize,
-    /// Average requests per second from one client network. Default: 200.
+    /// Average requests per second from one client network. Default: 200. Loopback has no limit while this and the next have their defaults.
     pub requests_per_second: u32,
     /// Requests that one client network may send at once after a pause. Default: 400.
     pub request_burst: u32,
@@ -134,6 +134,13 @@ pub struct HttpLimits {
     /// How long a write may block because the client does not read. Then the connection is closed. A large response waits for memory
     /// as long, and up to four times as long while the queue moves. Default: 30 s.
     pub write_timeout: Duration,
+}
+
+impl HttpLimits {
+    pub(super) fn has_own_rate(&self) -> bool {
+        let default = HttpLimits::default();
+        self.requests_per_second != default.requests_per_second || self.request_burst != default.request_burst
+    }
 }
 
 impl Default for HttpLimits {

@@ -109,7 +109,7 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
             }
-            let is_of_records = ["kv", "streams", "sessions", "transactions", "purge", "losses", "host/queue", "host/set-aside"]
+            let is_of_records = ["kv", "streams", "sessions", "transactions", "purge", "renew", "losses", "host/queue", "host/set-aside"]
                 .iter()
                 .any(|name| path.starts_with(&format!("/api/v1/{name}")))
                 || is_of_registry;
@@ -142,6 +142,11 @@ async fn every_operation_matches_the_openapi_document() {
             if path.contains("/copies/") {
                 // This node has set nothing aside.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
+                continue;
+            }
+            if path.starts_with("/api/v1/renew/") {
+                // The request names no revision.
+                assert_eq!(response.problem(), ApiErrorKind::Changed);
                 continue;
             }
             if path.ends_with("/give-up") {

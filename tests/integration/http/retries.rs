@@ -22,6 +22,7 @@ const WRITES: &[(&str, &str, &str)] = &[
     ("deleteKey", "", ""),
     ("deleteKeys", "?prefix=a", ""),
     ("purgeKey", "", ""),
+    ("renewKey", "?ttl=1h", ""),
     ("transact", "", r#"{"steps":[{"action":"list","key":"a"},{"action":"delete_all","key":"a"}]}"#),
     ("createSession", "", ""),
     ("renewSession", "", ""),
@@ -36,6 +37,7 @@ const WRITES: &[(&str, &str, &str)] = &[
     ("deleteConsumer", "", ""),
     ("fetchRecords", "?wait=5s", ""),
     ("extendRecords", "", r#"{"revisions":[1]}"#),
+    ("retryRecords", "", ""),
     ("restoreLost", "", r#"{"entries":"AA=="}"#),
     ("giveUpLost", "", r#"{"revisions":[{"first":1,"last":1}]}"#),
     ("sendRun", "", "RUN"),
@@ -136,6 +138,7 @@ async fn each_repeated_write_has_one_effect_and_its_first_answer() {
             "{stream}" if *id == "putVersions" => "kv".to_owned(),
             "{stream}" => "orders".to_owned(),
             "{consumer}" => "billing".to_owned(),
+            "{key}" if *id == "renewKey" => "brief".to_owned(),
             "{key}" | "{subject}" => "a".to_owned(),
             "{application}" | "{registered}" => if path.contains("web-hooks") { "hooked" } else { "dm" }.to_owned(),
             "{instance}" => "host1".to_owned(),
@@ -145,8 +148,11 @@ async fn each_repeated_write_has_one_effect_and_its_first_answer() {
             _ => part.to_owned(),
         };
         let target = path.split('/').map(part).collect::<Vec<_>>().join("/") + query;
+        if *id == "renewKey" {
+            lease = succeed(at, "PUT", "/api/v1/kv/brief?ttl=1h", "").await.header("etag").unwrap().to_owned();
+        }
         let mut headers = vec![ADMIN, JSON, ("Idempotency-Key", "the-same-for-all")];
-        headers.extend((*id == "resignLeader").then_some(("If-Match", lease.as_str())));
+        headers.extend(["resignLeader", "renewKey"].contains(id).then_some(("If-Match", lease.as_str())));
         let send = async || send_request(at, &method.to_uppercase(), &target, &headers, &body.replace("RUN", &run_body)).await;
 
         let first = send().await;

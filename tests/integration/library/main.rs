@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod any_server;
+mod both_clients;
 mod cluster;
 mod custom_role_example;
 mod embedding;
@@ -11,6 +12,7 @@ mod linearizability;
 mod parsers;
 mod regions;
 mod released_code;
+mod state_machines;
 mod testing_api;
 mod transport;
 mod workers;

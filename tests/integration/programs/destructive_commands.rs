@@ -25,7 +25,7 @@ const READS: &str = "app list, app show, backup verify, ca, ca show, check, comp
 const ADDS_OR_CAN_BE_UNDONE: &str = "app edit, app set, consumer create, credential create, credential set, drain, features hold, \
     features release, grants off, grants on, hook create, hook resume, install-nginx, kv import, kv protect, kv rollback, kv set, leader prefer, lock, reload, \
     resume, service create, service drain, service report, service resume, session create, session renew, srv edit, srv set, stream append, \
-    queue retry, stream protect, timing, token create";
+    consumer retry, queue retry, stream protect, timing, token create";
 
 /// Their effect is the program or the list of steps that the user passes.
 const RUNS_WORK_OF_THE_USER: &str = "kv transaction, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";

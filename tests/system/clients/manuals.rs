@@ -1,4 +1,4 @@
-//! The examples of the manuals, with curl, Python and Go.
+//! The examples of the manuals, with curl and Go.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
@@ -52,8 +52,6 @@ fn the_examples_of_records_work_as_printed() {
         let _ = child.wait();
         line.unwrap()
     };
-    // The consumer has the earlier orders already.
-    assert_eq!(first_line_with("", run("python3", &["-c", &blocks("python")[0]])), "eu.created {\"id\":2}");
     let variables = scripts.iter().flat_map(|script| script.lines()).filter(|line| line.starts_with("auth=") || line.starts_with("api="));
     let events = format!("{}\n{}", variables.collect::<Vec<_>>().join("\n"), blocks("console")[0].replacen("$ ", "exec ", 1));
     assert!(first_line_with("settings/colour", run("sh", &["-ec", &events])).contains("blue"));

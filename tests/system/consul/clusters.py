@@ -98,6 +98,7 @@ class Node:
     folder: Path
     port: int
     program: Program = field(init=False)
+    http_port: int = field(default_factory=free_port)
 
     def send(self, method: str, path: str, body: object = b"", headers: dict[str, str] | None = None) -> Answer:
         return send(self.port, method, "/v1/" + path, body, headers)
@@ -161,7 +162,7 @@ class Cluster(contextlib.ExitStack):
                 "--listen",
                 f"127.0.0.1:{peer_port}",
                 "--http-listen",
-                "127.0.0.1:0",
+                f"127.0.0.1:{node.http_port}",
                 "--set",
                 f"consul_api.listen=127.0.0.1:{node.port}",
             ]

@@ -80,7 +80,7 @@ pub use protection::{LeftOut, LogProtection, Permitted};
 pub use queue::{DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RetryEventsBody, SetAsideEvent};
 pub use records::{
     Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
-    KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+    KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, RetriedRecords, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult};
 pub use region_copies::{PurgedKey, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};

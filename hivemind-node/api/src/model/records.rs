@@ -334,6 +334,24 @@ pub struct ExtendBody {
     pub reader: Option<String>,
 }
 
+/// Failed records of a consumer that get new attempts.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct RetriedRecords {
+    /// Their revisions. In a request, none stands for all failed records.
+    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
+    #[serde(deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>")]
+    pub revisions: Vec<u64>,
+}
+
+impl RetriedRecords {
+    /// The records with these revisions.
+    pub fn new(revisions: impl IntoIterator<Item = u64>) -> Self {
+        RetriedRecords { revisions: revisions.into_iter().collect() }
+    }
+}
+
 /// Records for a reader of a consumer. It must settle each of them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Fetched {

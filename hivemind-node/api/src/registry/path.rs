@@ -57,6 +57,17 @@ impl EntryName {
         Ok(EntryName(name.into()))
     }
 
+    /// The key of the lease of the service or lock with this name.
+    pub fn lease_key(&self) -> Subject {
+        Subject::new(&format!("srv/{self}/leader")).expect("names have only valid characters, and are short enough")
+    }
+
+    /// The key that marks a service that has had both a lease and a host. A grant for the lease covers it, and neither lists nor web-hooks
+    /// select it.
+    pub fn lease_mark_key(&self) -> Subject {
+        Subject::new(&format!("{}/used", self.lease_key())).expect("names have only valid characters, and are short enough")
+    }
+
     /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.0

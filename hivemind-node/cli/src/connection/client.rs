@@ -1,13 +1,15 @@
 //! Sends the requests of the tool with `hivemind_client`, and turns their failures into messages and exit statuses.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, STALE_SINCE};
 use hivemind_client::{
-    ApiRequest, Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerAddress, ServerSentEvent,
+    ApiRequest, Endpoint, EventSource, ExchangeError, HttpClient, Limits, MAX_RESPONSE_BYTES, RegionClient, Response, ServerAddress,
+    ServerSentEvent,
 };
 use hivemind_core::printable::{Printable, is_control};
 use hivemind_core::wire::region::RegionName;
@@ -65,7 +67,7 @@ pub(crate) struct Found<T> {
 
 /// A client for one node.
 pub(crate) struct ApiClient {
-    endpoint: Endpoint,
+    endpoint: Arc<Endpoint>,
     credential: Option<String>,
     /// Whether to keep control characters in responses: JSON output escapes them itself.
     keeps_controls: bool,
@@ -77,12 +79,22 @@ impl ApiClient {
     pub(crate) fn new(args: &ServerArgs, printer: &Printer) -> Result<Self, CliError> {
         let file = args.credential_file.clone().or_else(|| std::env::var_os("HIVEMIND_CREDENTIAL_FILE").map(PathBuf::from));
         let credential = file.map(|file| read_credential(&file)).transpose()?;
-        Ok(ApiClient { endpoint: Endpoint::new(find_address(args, printer)?), credential, keeps_controls: printer.json, region: None })
+        Ok(ApiClient {
+            endpoint: Endpoint::new(find_address(args, printer)?).into(),
+            credential,
+            keeps_controls: printer.json,
+            region: None,
+        })
     }
 
     /// A client for the node with this Unix socket.
     pub(crate) fn for_socket(path: &Path) -> Self {
-        ApiClient { endpoint: Endpoint::new(ServerAddress::Socket(path.to_owned())), credential: None, keeps_controls: false, region: None }
+        ApiClient {
+            endpoint: Endpoint::new(ServerAddress::Socket(path.to_owned())).into(),
+            credential: None,
+            keeps_controls: false,
+            region: None,
+        }
     }
 
     /// Reads and writes records of this region. Default: `global`.
@@ -93,6 +105,13 @@ impl ApiClient {
     /// Texts in responses keep their control characters, because a program gets them.
     pub(crate) fn with_exact_texts(self) -> Self {
         ApiClient { keeps_controls: true, ..self }
+    }
+
+    /// The client of the library, for the same node, credential and region.
+    pub(crate) fn library(&self) -> Result<RegionClient, CliError> {
+        let http = HttpClient::of_endpoint(Arc::clone(&self.endpoint), self.credential.as_deref());
+        let region = self.region.as_ref().map_or(RegionName::GLOBAL, RegionName::as_str);
+        Ok(http.map_err(|error| CliError::Usage(error.to_string()))?.region(region))
     }
 
     pub(crate) fn has_credential(&self) -> bool {
@@ -155,14 +174,6 @@ impl ApiClient {
     }
 
     /// Gets an object with a revision. `None` if it does not exist.
-    pub(crate) async fn find<T: DeserializeOwned>(&self, path: &str) -> Result<Option<Found<T>>, CliError> {
-        let Some(Found { value, revision }) = self.find_content(path).await? else { return Ok(None) };
-        // The value may be written again, so its texts stay as they are.
-        let value = serde_json::from_slice(&value).map_err(|error| self.invalid_response(&error.to_string(), None))?;
-        Ok(Some(Found { value, revision }))
-    }
-
-    /// Like [`find`](Self::find), without parsing.
     pub(crate) async fn find_content(&self, path: &str) -> Result<Option<Found<Bytes>>, CliError> {
         let lost = |reason: String| self.lost_response(&reason, None);
         let response = self.send(get_request(path, JSON), LIMITS, None).await?;

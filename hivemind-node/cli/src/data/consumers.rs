@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail, Consumers, Streams};
+use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail, Consumers, RetriedRecords, Streams};
 use hivemind_api::text_table::table;
-use hivemind_client::ApiRequest;
+use hivemind_client::routes;
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
-use hivemind_core::regions::StreamName;
-use http::Method;
+use hivemind_core::regions::{Revision, StreamName};
 use serde::Serialize;
 use serde_json::json;
 
@@ -39,6 +38,19 @@ pub enum ConsumerSubcommand {
         /// Consumer
         #[arg(value_parser = StreamName::new)]
         consumer: StreamName,
+    },
+    /// Give failed records new attempts. No other record is delivered again
+    #[command(after_help = "Example:\n  hivemind consumer retry orders billing")]
+    Retry {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        stream: StreamName,
+        /// Consumer
+        #[arg(value_parser = StreamName::new)]
+        consumer: StreamName,
+        /// Revisions of the records. Default: all failed ones
+        #[arg(value_name = "REVISION")]
+        revisions: Vec<u64>,
     },
     /// Delete a consumer
     #[command(after_help = "Example:\n  hivemind consumer delete orders billing")]
@@ -83,12 +95,9 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &ConsumerSubcommand, pri
         ConsumerSubcommand::Create(args) => create(client, args, printer).await,
         ConsumerSubcommand::List { stream } => list(client, stream.as_ref(), printer).await,
         ConsumerSubcommand::Show { stream, consumer } => show(client, stream, consumer, printer).await,
+        ConsumerSubcommand::Retry { stream, consumer, revisions } => retry(client, stream, consumer, revisions, printer).await,
         ConsumerSubcommand::Delete { stream, consumer } => delete(client, stream, consumer, printer).await,
     }
-}
-
-pub(crate) fn consumer_path(stream: &StreamName, consumer: &StreamName) -> String {
-    format!("/api/v1/streams/{stream}/consumers/{consumer}")
 }
 
 const HEADERS: [&str; 8] = ["STREAM", "CONSUMER", "FILTER", "LAG", "PENDING", "FAILED", "GAPS", "REVISION"];
@@ -115,7 +124,7 @@ async fn list(client: &ApiClient, only: Option<&StreamName>, printer: &Printer) 
     let streams: Vec<String> = match only {
         Some(stream) => vec![stream.to_string()],
         None => client
-            .get::<Streams>("/api/v1/streams")
+            .get::<Streams>(&routes::streams())
             .await?
             .streams
             .into_iter()
@@ -125,7 +134,7 @@ async fn list(client: &ApiClient, only: Option<&StreamName>, printer: &Printer) 
     };
     let mut listed = Vec::new();
     for stream in streams {
-        let Consumers { consumers, .. } = client.get(&format!("/api/v1/streams/{stream}/consumers")).await?;
+        let Consumers { consumers, .. } = client.get(&routes::consumers(&stream)).await?;
         listed.extend(consumers.into_iter().map(|consumer| Listed { stream: stream.clone(), consumer }));
     }
     let with_stream = |listed: &Listed| [vec![listed.stream.clone()], row(&listed.consumer)].concat();
@@ -140,13 +149,12 @@ async fn create(client: &ApiClient, args: &ConsumerArgs, printer: &Printer) -> R
         max_pending: args.max_pending,
         from: args.from.clone(),
     };
-    let created: ConsumerDetail =
-        client.write_once(ApiRequest::new(Method::PUT, consumer_path(&args.stream, &args.consumer)).json(&body)).await?;
+    let created: ConsumerDetail = client.write_once(routes::consumer(&args.stream, &args.consumer).put().json(&body)).await?;
     printer.result(&created, |created| consumer_table(std::slice::from_ref(&created.consumer)))
 }
 
 async fn show(client: &ApiClient, stream: &StreamName, consumer: &StreamName, printer: &Printer) -> Result<(), CliError> {
-    let detail: ConsumerDetail = client.get(&consumer_path(stream, consumer)).await?;
+    let detail: ConsumerDetail = client.get(&routes::consumer(stream, consumer)).await?;
     printer.data(&detail, |detail| {
         let consumer = consumer_table(std::slice::from_ref(&detail.consumer));
         let failed = detail.failed_records.iter().map(|failed| {
@@ -161,8 +169,23 @@ async fn show(client: &ApiClient, stream: &StreamName, consumer: &StreamName, pr
     })
 }
 
+async fn retry(
+    client: &ApiClient,
+    stream: &StreamName,
+    consumer: &StreamName,
+    revisions: &[u64],
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let wanted: Vec<Revision> = revisions.iter().copied().map(Revision).collect();
+    let retried = client.library()?.retry_failed(stream.as_str(), consumer.as_str(), &wanted).await?;
+    printer.result(&RetriedRecords::new(retried.iter().map(|revision| revision.0)), |_| match retried.len() {
+        0 => format!("{consumer} has no failed records\n"),
+        1 => format!("{consumer} gets 1 record again\n"),
+        count => format!("{consumer} gets {count} records again\n"),
+    })
+}
+
 async fn delete(client: &ApiClient, stream: &StreamName, consumer: &StreamName, printer: &Printer) -> Result<(), CliError> {
-    let deleted: ConsumerDetail =
-        client.write_once(ApiRequest::new(Method::DELETE, consumer_path(stream, consumer)).json(&ConsumerBody::default())).await?;
+    let deleted: ConsumerDetail = client.write_once(routes::consumer(stream, consumer).delete().json(&ConsumerBody::default())).await?;
     printer.result(&deleted, |deleted| format!("deleted the consumer {}\n", deleted.consumer.name))
 }

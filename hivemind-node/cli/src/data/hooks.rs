@@ -8,12 +8,11 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{KeyPage, Record, WebHook, Written};
 use hivemind_api::registry::EntryName;
 use hivemind_api::text_table::table;
-use hivemind_client::{ApiRequest, percent_encoded};
+use hivemind_client::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::Revision;
 use hivemind_sections::ShownUrl;
 use hivemind_services::web_hooks;
-use http::Method;
 use serde::Serialize;
 use serde_json::json;
 
@@ -117,10 +116,6 @@ struct ListedHook {
     parked: Option<String>,
 }
 
-fn path(resource: &Resource, id: &str) -> String {
-    format!("/{resource}/web-hooks/{}", percent_encoded(id))
-}
-
 fn listed(record: &Record) -> Option<ListedHook> {
     let mut hook = web_hooks::WebHook::from_parts(&record.subject, record.text.as_deref()?.as_bytes(), Revision(record.revision))?;
     // The record of an earlier version shows it.
@@ -149,13 +144,12 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &HookSubcommand, printer
         }
         HookSubcommand::Add(args) => add(client, args, printer).await,
         HookSubcommand::Delete { resource, id } => {
-            let deleted: Written = client.write(ApiRequest::new(Method::DELETE, path(resource, id))).await?;
+            let deleted: Written = client.write(routes::web_hook(resource, id).delete()).await?;
             printer.result(&deleted, |_| format!("deleted the web-hook {id} of /{resource}\n"))
         }
         HookSubcommand::Resume { resource, id } => {
-            let hook = client.get_content(&path(resource, id), "application/json").await?;
-            let hook: WebHook =
-                client.write(ApiRequest::new(Method::PUT, path(resource, id)).content("application/json", hook.into())).await?;
+            let hook = client.get_content(&routes::web_hook(resource, id), "application/json").await?;
+            let hook: WebHook = client.write(routes::web_hook(resource, id).put().content("application/json", hook.into())).await?;
             printer.result(&hook, |hook| format!("resumed the web-hook {} of /{resource}\n", hook.name))
         }
     }
@@ -163,7 +157,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &HookSubcommand, printer
 
 async fn list(client: &ApiClient, resource: Option<&Resource>) -> Result<Vec<ListedHook>, CliError> {
     let filter = resource.map_or_else(|| "*/*/web-hooks/*".to_owned(), |resource| format!("{resource}/web-hooks/*"));
-    let path = format!("/api/v1/kv?table=registry&filter={}", percent_encoded(&filter));
+    let path = routes::keys(hivemind_api::registry::TABLE).with("filter", filter);
     Ok(fetch_all::<KeyPage>(client, &path).await?.records.iter().filter_map(listed).collect())
 }
 
@@ -181,6 +175,6 @@ async fn add(client: &ApiClient, args: &HookAddArgs, printer: &Printer) -> Resul
     let HookAddArgs { resource, name, url, secret_file } = args;
     let secret = secret_file.as_deref().map(read_file).transpose()?.map(|text| text.trim().to_owned());
     let body = WebHook { name: name.clone(), endpoint: url.clone(), secret, parked: None, others: serde_json::Map::new() };
-    let hook: WebHook = client.write(ApiRequest::new(Method::POST, format!("/{resource}/web-hooks")).json(&body)).await?;
+    let hook: WebHook = client.write(routes::web_hooks(resource).post().json(&body)).await?;
     printer.result(&hook, |hook| format!("{} gets a request after each change of /{resource}\n", ShownUrl::new(&hook.endpoint)))
 }

@@ -8,44 +8,37 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::model::{Lease, LeaseBody, Status, Written};
+use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
-use hivemind_client::{ApiRequest, duration_parameter};
+use hivemind_client::{ClientError, Lock, LockRequest, Lost, routes};
 use hivemind_core::duration_text::parse as parse_duration;
-use hivemind_core::regions::{HeldLease, Revision};
+use hivemind_core::printable::Printable;
 use hivemind_core::time::Time;
 use hivemind_core::wire::region::RegionName;
 use hivemind_process::process_tree;
-use http::{Method, header};
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal, setsid};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::unix::pipe;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
-use crate::connection::client::{ApiClient, Found};
+use crate::connection::client::ApiClient;
 use crate::connection::event_follower::wait_for_node;
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::{Printer, write_stderr};
 
-/// A request for a change of the leader waits this long. Afterwards, another one follows.
-const POLL: Duration = Duration::from_secs(15);
 /// The pause after a failed request while the command waits.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// After this many refusals without another holder, the request cannot succeed.
-const MAX_REFUSALS: u32 = 3;
 /// The supervisor looks at the clock this often, because timers do not run while the machine sleeps.
 const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
 /// The time between SIGTERM and SIGKILL for programs that the command has left behind.
 const STOP_TIME: Duration = Duration::from_secs(5);
 /// The variable that has the fencing token.
 const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
-/// The time for the request that ends a lease, if its lifetime is over anyway. The region may count it from a later moment.
-const MIN_RELEASE_TIME: Duration = Duration::from_secs(1);
 
 /// Arguments of `hivemind lock`.
 #[derive(Clone, Debug, Args)]
@@ -85,162 +78,67 @@ pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) 
     }
     let holder = match &args.holder {
         Some(holder) => holder.to_string(),
-        None => client.get::<Status>("/api/v1/status").await?.name,
+        None => client.get::<Status>(&routes::status()).await?.name,
     };
-    // Older nodes refuse the parameter.
-    let client = &client.with_region(args.region.as_ref().filter(|region| !region.is_global()));
-    let lock = Lock { client, args, path: format!("/srv/{}/leader", args.name), holder };
-    let mut lease = lock.acquire(deadline, printer).await?;
-    let result = lock.run(&mut lease).await;
-    lock.release(lease).await;
+    let request = client.with_region(args.region.as_ref()).library()?.lock(args.name.as_str()).holder(&holder).ttl(args.ttl);
+    let lock = acquire(&request, deadline, printer).await?;
+    let result = run(&lock, args).await;
+    // Otherwise it ends after its lifetime.
+    let _ = lock.release().await;
     result
 }
 
-/// The result of a request for a lease.
-enum Attempt {
-    Acquired(HeldLease),
-    HeldBy(Found<Lease>),
+/// Waits only if the first attempt finds another holder.
+async fn acquire(request: &LockRequest, deadline: Option<Time>, printer: &Printer) -> Result<Lock, ClientError> {
+    let remaining = || deadline.map_or(Duration::MAX, |deadline| deadline.since(now()));
+    match request.clone().wait(Duration::ZERO).await {
+        Err(ClientError::LockHeld { name, holder, .. }) if !remaining().is_zero() => {
+            printer.note(&format!("waiting for the lock {name}, which {} has", Printable(&holder)));
+        }
+        result => return result,
+    }
+    loop {
+        match request.clone().wait(remaining()).await {
+            // The daemon restarts.
+            Err(ClientError::Unreachable { .. }) if !remaining().is_zero() => sleep(RETRY_DELAY).await,
+            result => return result,
+        }
+    }
 }
 
-/// A lock that this process wants, or has.
-struct Lock<'a> {
-    client: &'a ApiClient,
-    args: &'a LockArgs,
-    /// The path of the lease.
-    path: String,
-    holder: String,
-}
-
-impl Lock<'_> {
-    /// Acquires or renews the lease.
-    async fn request(&self, token: Option<Revision>) -> Result<Lease, CliError> {
-        let body = LeaseBody { name: self.holder.clone(), token: token.map(|token| token.0) };
-        let path = format!("{}?ttl={}", self.path, duration_parameter(self.args.ttl));
-        self.client.write(ApiRequest::new(Method::POST, path).json(&body)).await
-    }
-
-    /// Waits until this process has the lease.
-    async fn acquire(&self, deadline: Option<Time>, printer: &Printer) -> Result<HeldLease, CliError> {
-        let remaining = || deadline.map_or(POLL, |deadline| POLL.min(deadline.since(now())));
-        let mut is_waiting = false;
-        loop {
-            let other = match self.try_acquire().await {
-                Ok(Attempt::Acquired(lease)) => return Ok(lease),
-                Ok(Attempt::HeldBy(other)) => other,
-                // The daemon restarts, or the region gets a new leader.
-                Err(CliError::NoAnswer(_) | CliError::ResultUnknown(_)) if is_waiting && !remaining().is_zero() => {
-                    sleep(RETRY_DELAY).await;
-                    continue;
-                }
-                Err(error) => return Err(error),
-            };
-            // The name is empty after a salvage.
-            let holder = if other.value.name.is_empty() { "an unknown holder" } else { &other.value.name };
-            if remaining().is_zero() {
-                return Err(CliError::Refused(format!("{holder} has the lock {}", self.args.name)));
+/// Runs the command, and stops it if the lock is lost.
+async fn run(lock: &Lock, args: &LockArgs) -> Result<(), CliError> {
+    let mut signals = StopSignals::all()?;
+    process_tree::adopt_orphans().map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
+    let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
+    let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
+    deadlines.send(lock);
+    let mut command = locked_command(Some(&deadlines), &args.command).map_err(cannot_start)?;
+    let mut child = command.env(TOKEN_VARIABLE, lock.token().to_string()).spawn().map_err(cannot_start)?;
+    let supervisor = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
+    let loss = loop {
+        tokio::select! {
+            status = child.wait() => {
+                // If the supervisor was killed, the command may still run.
+                process_tree::stop_all(Duration::ZERO).await;
+                return result_of(status);
             }
-            if !is_waiting {
-                printer.note(&format!("waiting for the lock {}, which {holder} has", self.args.name));
-                is_waiting = true;
-            }
-            let change = format!("{}?after={}&wait={}ms", self.path, other.revision, remaining().as_millis());
-            if self.client.find::<Lease>(&change).await.is_err() {
-                sleep(RETRY_DELAY).await;
-            }
+            loss = lock.lost() => break loss,
+            // The supervisor sends it to the command, as soon as that has started.
+            stop = signals.next() => stop.pass_on(|signal| _ = supervisor.map(|supervisor| kill_process(supervisor, signal))),
+            () = sleep(args.ttl / 20) => {}
         }
-    }
-
-    async fn try_acquire(&self) -> Result<Attempt, CliError> {
-        let mut refusals = 0;
-        loop {
-            let asked_at = now();
-            match self.request(None).await {
-                Ok(lease) => {
-                    let lease = HeldLease::new(Revision(lease.token), self.args.ttl, asked_at);
-                    if lease.renew_at() > now() {
-                        return Ok(Attempt::Acquired(lease));
-                    }
-                    // The response was late, so the lease may end soon.
-                    self.release(lease).await;
-                    return Err(CliError::NoAnswer(format!("{} answers too slowly for a lock", self.client)));
-                }
-                Err(CliError::Refused(reason)) => {
-                    refusals += 1;
-                    match self.client.find::<Lease>(&self.path).await? {
-                        Some(other) => return Ok(Attempt::HeldBy(other)),
-                        // The other holder may have ended its lease just now. Otherwise, there is another reason.
-                        None if refusals < MAX_REFUSALS => {}
-                        None => return Err(CliError::Refused(reason)),
-                    }
-                }
-                Err(error) => return Err(error),
-            }
-        }
-    }
-
-    /// Runs the command, and stops it if the lease cannot be renewed in time.
-    async fn run(&self, lease: &mut HeldLease) -> Result<(), CliError> {
-        let mut signals = StopSignals::all()?;
-        process_tree::adopt_orphans().map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
-        let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
-        let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
-        deadlines.send(lease.valid_until());
-        let mut child = self.start(lease.token(), &deadlines).map_err(cannot_start)?;
-        let supervisor = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-        let reason = {
-            let mut renewal = std::pin::pin!(self.keep(lease, &deadlines));
-            loop {
-                tokio::select! {
-                    status = child.wait() => {
-                        // If the supervisor was killed, the command may still run.
-                        process_tree::stop_all(Duration::ZERO).await;
-                        return result_of(status);
-                    }
-                    reason = &mut renewal => break reason,
-                    // The supervisor sends it to the command, as soon as that has started.
-                    stop = signals.next() => stop.pass_on(|signal| _ = supervisor.map(|supervisor| kill_process(supervisor, signal))),
-                }
-            }
-        };
-        // Not supervised: it only prints. A full pipe must not delay the stop.
-        spawn_blocking(move || write_stderr(&format!("{reason}; stopping the command")));
-        // A shell would leave the programs behind that it runs.
-        process_tree::stop_all(lease.valid_until().since(now())).await;
-        Err(CliError::Refused(format!("lost the lock {} before the command had ended", self.args.name)))
-    }
-
-    /// Starts the command below [`supervise`].
-    fn start(&self, token: Revision, deadlines: &DeadlinePipe) -> io::Result<Child> {
-        locked_command(Some(deadlines), &self.args.command)?.env(TOKEN_VARIABLE, token.to_string()).spawn()
-    }
-
-    /// Renews the lease. Returns if this has failed, and the command must stop.
-    async fn keep(&self, lease: &mut HeldLease, deadlines: &DeadlinePipe) -> String {
-        loop {
-            sleep(lease.renew_at().since(now())).await;
-            let asked_at = now();
-            let remaining = lease.stop_at().since(asked_at);
-            if remaining.is_zero() {
-                return "the lock could not be renewed in time".to_owned();
-            }
-            match timeout(remaining, self.request(Some(lease.token()))).await {
-                Ok(Ok(_)) => {
-                    lease.renewed(asked_at);
-                    deadlines.send(lease.valid_until());
-                }
-                Ok(Err(CliError::Refused(reason))) => return reason,
-                Ok(Err(_)) => sleep(remaining.min(self.args.ttl / 20)).await,
-                Err(_) => {}
-            }
-        }
-    }
-
-    /// Ends the lease, so that the next holder need not wait for its end.
-    async fn release(&self, lease: HeldLease) {
-        let write = ApiRequest::new(Method::DELETE, self.path.clone()).header(header::IF_MATCH, lease.token().0.into());
-        // Otherwise it ends after its lifetime.
-        let _ = timeout(lease.valid_until().since(now()).max(MIN_RELEASE_TIME), self.client.write::<Written>(write)).await;
-    }
+        deadlines.send(lock);
+    };
+    let reason = match loss {
+        Lost::NotRenewed => "the lock could not be renewed in time".to_owned(),
+        refusal => Printable(&refusal).to_string(),
+    };
+    // Not supervised: it only prints. A full pipe must not delay the stop.
+    spawn_blocking(move || write_stderr(&format!("{reason}; stopping the command")));
+    // A shell would leave the programs behind that it runs.
+    process_tree::stop_all(lock.remaining()).await;
+    Err(CliError::Refused(format!("lost the lock {} before the command had ended", args.name)))
 }
 
 /// Tells [`supervise`] when the lease ends.
@@ -257,7 +155,9 @@ impl DeadlinePipe {
         Ok(DeadlinePipe { sender, receiver })
     }
 
-    fn send(&self, deadline: Time) {
+    fn send(&self, lock: &Lock) {
+        // In this order, a pause between the two calls makes the deadline earlier.
+        let deadline = now() + lock.remaining();
         let millis = u64::try_from(deadline.since(Time::default()).as_millis()).unwrap_or(u64::MAX);
         // If the supervisor does not get it, it stops the command at the former deadline.
         let _ = self.sender.try_write(&millis.to_be_bytes());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::{Record, RecordPage};
-use hivemind_client::percent_encoded;
+use hivemind_client::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::EVENTS;
 use hivemind_core::wire::host_selector::HostSelector;
@@ -124,7 +124,7 @@ pub(crate) async fn logs(client: &ApiClient, args: &LogsArgs, printer: &Printer)
             wait_for_node(client, printer).await;
         }
         let mut position = "start".to_owned();
-        if client.exists(&format!("/api/v1/streams/{EVENTS}")).await? {
+        if client.exists(&routes::stream(EVENTS)).await? {
             position = log.print_former().await?;
         } else {
             printer.note("no host has sent a message yet; the setting `syslog.listen` lets a host receive them");
@@ -146,8 +146,7 @@ struct Log<'a> {
 impl Log<'_> {
     /// Reads the selected messages of one page, and advances `position`. Also returns whether the stream has more.
     async fn page(&self, position: &mut String, wait: &str) -> Result<(Vec<Entry>, bool), CliError> {
-        let (filter, from) = (percent_encoded(&format!("*.{METHOD}.>")), percent_encoded(position));
-        let path = format!("/api/v1/streams/{EVENTS}/records?filter={filter}&from={from}&wait={wait}");
+        let path = routes::records(EVENTS).with("filter", format!("*.{METHOD}.>")).with("from", &position).with("wait", wait);
         let page: RecordPage = self.client.get_exact_records(&path).await?;
         if page.gap.is_some() {
             self.printer
@@ -198,7 +197,7 @@ impl Log<'_> {
                     self.print(entries)?;
                 }
                 Err(CliError::NoAnswer(reason)) => reconnection.wait(&reason).await,
-                Err(error) => match self.client.exists(&format!("/api/v1/streams/{EVENTS}")).await {
+                Err(error) => match self.client.exists(&routes::stream(EVENTS)).await {
                     Ok(false) => sleep(RETRY_DELAY).await,
                     // The first message has just arrived.
                     Ok(true) if position == "start" => self.print(self.page(&mut position, "0s").await?.0)?,

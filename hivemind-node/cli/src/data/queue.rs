@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 use hivemind_api::model::{EventCount, HostQueue, HostQueues, OwnQueue, SetAsideEvent};
 use hivemind_api::text_table::table;
+use hivemind_client::routes;
 use hivemind_core::regions::StreamName;
 use serde_json::{Value, json};
 
@@ -66,7 +67,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &QueueSubcommand, printe
         QueueSubcommand::Retry { selection, adopt } => {
             let mut body = selection.to_body();
             body["adopt"] = (*adopt).into();
-            let retried: EventCount = client.post("/api/v1/host/set-aside/retry", &body).await?;
+            let retried: EventCount = client.post(&routes::retry_set_aside(), &body).await?;
             printer.result(&retried, |retried| format!("queued {} again\n", events_text(retried.count)))
         }
         QueueSubcommand::Drop { selection, yes } => {
@@ -74,7 +75,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &QueueSubcommand, printe
                 printer.note("this deletes the selected events that are set aside; only this host has them");
             }
             confirm(*yes, printer)?;
-            let dropped: EventCount = client.post("/api/v1/host/set-aside/drop", &selection.to_body()).await?;
+            let dropped: EventCount = client.post(&routes::drop_set_aside(), &selection.to_body()).await?;
             printer.result(&dropped, |dropped| format!("dropped {}\n", events_text(dropped.count)))
         }
     }
@@ -85,7 +86,7 @@ pub(super) fn events_text(count: u64) -> String {
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let all: HostQueues = client.get("/api/v1/queues").await?;
+    let all: HostQueues = client.get(&routes::queues()).await?;
     let row = |queue: &HostQueue| {
         vec![queue.host.clone(), queue.waiting.to_string(), queue.set_aside.to_string(), format_time(Some(queue.time_ms))]
     };
@@ -93,9 +94,9 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 }
 
 async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let mut queue: OwnQueue = client.get("/api/v1/host/queue").await?;
+    let mut queue: OwnQueue = client.get(&routes::own_queue()).await?;
     while let Some(after) = queue.next {
-        let page: OwnQueue = client.get(&format!("/api/v1/host/queue?after={after}")).await?;
+        let page: OwnQueue = client.get(&routes::own_queue().with("after", after)).await?;
         queue.events.extend(page.events);
         queue.next = page.next;
     }

@@ -5,9 +5,8 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{Region, RegionBody, RegionHost, RegionReport, RegionReports, Streams, WithProgress};
 use hivemind_api::text_table::table;
-use hivemind_client::ApiRequest;
+use hivemind_client::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
-use http::Method;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::copy_progress::describe_progress;
@@ -107,10 +106,6 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, print
     }
 }
 
-fn path(name: &RegionName) -> String {
-    format!("/api/v1/regions/{name}")
-}
-
 /// The names of the voters, or of the other hosts that take part.
 fn names(region: &Region, is_voter: bool) -> String {
     let names: Vec<String> = region.hosts.iter().filter(|host| host.voter == is_voter).map(|host| member_name(&host.member)).collect();
@@ -118,7 +113,7 @@ fn names(region: &Region, is_voter: bool) -> String {
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let regions: RegionReports = client.get("/api/v1/regions").await?;
+    let regions: RegionReports = client.get(&routes::regions()).await?;
     printer.data(&regions, |regions| {
         let row = |region: &Region| vec![region.name.clone(), region.size.to_string(), names(region, true), names(region, false)];
         table(&["REGION", "SIZE", "VOTERS", "OTHER HOSTS"], regions.regions.iter().map(|report| row(&report.region)))
@@ -126,7 +121,7 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 }
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
-    let found: WithProgress<RegionReport> = client.get(&path(name)).await?;
+    let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
     printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, .. }| {
         let row = |host: &RegionHost| {
             let voter = if host.voter { "yes" } else { "no" };
@@ -140,13 +135,13 @@ async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Resul
 }
 
 async fn create(client: &ApiClient, name: &RegionName, voters: u8, printer: &Printer) -> Result<(), CliError> {
-    let mut region: Region = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&RegionBody { voters: Some(voters) })).await?;
+    let mut region: Region = client.write_once(routes::region(name).put().json(&RegionBody { voters: Some(voters) })).await?;
     let progress = printer.progress(format!("waiting for the voters of {name}"));
     let until = Instant::now() + READY_TIMEOUT;
     let is_complete = |region: &Region| region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size;
     while !is_complete(&region) && Instant::now() < until {
         sleep(READY_INTERVAL).await;
-        region = client.get(&path(name)).await?;
+        region = client.get(&routes::region(name)).await?;
     }
     drop(progress);
     printer.result(&region, |region| match region.ready {
@@ -172,7 +167,7 @@ fn note_missing_hosts(region: &Region, printer: &Printer) {
 async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
     if !is_confirmed {
         // A region without a majority does not answer, but can be deleted.
-        let streams: Option<Streams> = client.get(&format!("/api/v1/streams?region={name}")).await.ok();
+        let streams: Option<Streams> = client.get(&routes::streams().in_region(name.as_str())).await.ok();
         let records = streams.map(|streams| streams.streams.iter().map(|stream| stream.records).sum::<u64>().to_string());
         printer.note(&format!(
             "this deletes the region {name} with {} records, and its copies that are set aside",
@@ -180,7 +175,7 @@ async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: bool, print
         ));
     }
     confirm(is_confirmed, printer)?;
-    let deleted: Region = client.write_once(ApiRequest::new(Method::DELETE, path(name)).json(&RegionBody::default())).await?;
+    let deleted: Region = client.write_once(routes::region(name).delete().json(&RegionBody::default())).await?;
     printer.result(&deleted, |region| format!("deleted the region {}\n", region.name))
 }
 

@@ -10,10 +10,9 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{Application, Record, RegisteredHost, RegisteredService, Status, Written};
 use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 use hivemind_api::text_table::table;
-use hivemind_client::{ApiRequest, duration_parameter};
+use hivemind_client::routes;
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::text_file;
-use http::Method;
 use serde_json::{Map, Value};
 
 use super::kv::read_content;
@@ -187,7 +186,7 @@ struct Edited {
 
 impl Edited {
     async fn read(client: &ApiClient, path: EntryPath) -> Result<Self, CliError> {
-        let found = client.find_content(&format!("/{path}")).await?;
+        let found = client.find_content(&routes::registry_entry(&path)).await?;
         let revision = found.as_ref().map_or(0, |found| found.revision);
         let fields = found.map(|found| parse(client, &found.value)).transpose()?.unwrap_or_default();
         Ok(Edited { path, fields, revision, ttl: None })
@@ -202,8 +201,7 @@ impl Edited {
     /// With `expected`, only if the entry still has this revision.
     async fn write(mut self, client: &ApiClient, expected: Option<u64>) -> Result<Value, CliError> {
         self.fields.insert("name", self.path.name().as_str());
-        let ttl = self.ttl.map(|ttl| format!("?ttl={}", duration_parameter(ttl))).unwrap_or_default();
-        let request = ApiRequest::new(Method::PUT, format!("/{}{ttl}", self.path)).if_revision(expected);
+        let request = routes::registry_entry(&self.path).with_ttl(self.ttl).put().if_revision(expected);
         client.write(request.content("application/json", self.fields.to_string().into())).await
     }
 
@@ -236,7 +234,7 @@ fn parse(client: &ApiClient, json: &[u8]) -> Result<JsonObject, CliError> {
 }
 
 async fn delete(client: &ApiClient, path: &str, printer: &Printer) -> Result<(), CliError> {
-    let written: Written = client.write(ApiRequest::new(Method::DELETE, format!("/{path}"))).await?;
+    let written: Written = client.write(routes::registry_entry(path).delete()).await?;
     printer.result(&written, |_| format!("deleted {path}\n"))
 }
 
@@ -247,7 +245,7 @@ fn print_json(json: &str, printer: &Printer) -> Result<(), CliError> {
 }
 
 async fn get_object(client: &ApiClient, path: &EntryPath) -> Result<JsonObject, CliError> {
-    parse(client, &client.get_content(&format!("/{path}"), "application/json").await?)
+    parse(client, &client.get_content(&routes::registry_entry(path), "application/json").await?)
 }
 
 async fn get_application(client: &ApiClient, name: &EntryName, printer: &Printer) -> Result<(), CliError> {
@@ -308,7 +306,7 @@ impl EditedFile {
 }
 
 async fn list_applications(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let applications: BTreeMap<String, Application> = client.get("/app").await?;
+    let applications: BTreeMap<String, Application> = client.get(&routes::applications()).await?;
     printer.data(&applications, |applications| {
         let row = |application: &Application| {
             let config = shortened(&application.config.to_string());
@@ -338,10 +336,10 @@ async fn get_host(client: &ApiClient, service: &EntryName, host: &EntryName, pri
 async fn edit_host(client: &ApiClient, service: &EntryName, host: &EntryName, printer: &Printer) -> Result<(), CliError> {
     let mut edited = Edited::read(client, host_path(service, host)).await?;
     if edited.revision > 0 {
-        let record: Record = client.get(&format!("/api/v1/kv/{}?table={TABLE}", edited.path)).await?;
+        let record: Record = client.get(&routes::key(TABLE, &edited.path)).await?;
         let entry = Entry::from_body(record.text.unwrap_or_default().as_bytes());
         let member = entry.filter(Entry::is_local).and_then(|entry| entry.member()).map(|member| member.to_string());
-        let status: Status = client.get("/api/v1/status").await?;
+        let status: Status = client.get(&routes::status()).await?;
         if let Some(member) = member.filter(|member| *member != status.name) {
             return Err(CliError::Refused(format!(
                 "{host} was registered on {member}, and belongs to that machine; run the command there"
@@ -378,12 +376,12 @@ async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, pri
 
 async fn list_hosts(client: &ApiClient, service: Option<&EntryName>, printer: &Printer) -> Result<(), CliError> {
     let Some(service) = service else {
-        let services: BTreeMap<String, RegisteredService> = client.get("/srv").await?;
+        let services: BTreeMap<String, RegisteredService> = client.get(&routes::registered_services()).await?;
         return printer.data(&services, |services| {
             table(&["SERVICE", "HOSTS"], services.iter().map(|(name, service)| vec![name.clone(), service.hosts.join(", ")]))
         });
     };
-    let hosts: BTreeMap<String, RegisteredHost> = client.get(&format!("/srv/{service}")).await?;
+    let hosts: BTreeMap<String, RegisteredHost> = client.get(&routes::registered_service(service)).await?;
     printer.data(&hosts, |hosts| {
         // If several hosts say that they lead, the newest entry counts.
         let newest = hosts.values().filter(|host| host.master).map(|host| &host.updated_at).max();

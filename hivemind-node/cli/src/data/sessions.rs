@@ -6,16 +6,13 @@ use clap::Subcommand;
 use hivemind_api::model::{SessionBody, SessionInfo, SessionList};
 use hivemind_api::text_table::table;
 use hivemind_client::later::SessionId;
-use hivemind_client::{ApiRequest, duration_parameter};
+use hivemind_client::routes;
 use hivemind_core::duration_text::{format as format_duration, parse as parse_duration};
-use http::Method;
 
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_all;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
-
-const PATH: &str = "/api/v1/sessions";
 
 /// Subcommands of `hivemind session`.
 #[derive(Clone, Debug, Subcommand)]
@@ -71,24 +68,21 @@ fn session_table(sessions: &[SessionInfo]) -> String {
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &SessionSubcommand, printer: &Printer) -> Result<(), CliError> {
-    let send = |method, path: String| client.write_once::<SessionInfo>(ApiRequest::new(method, path));
+    let send = |request| client.write_once::<SessionInfo>(request);
     match subcommand.clone() {
-        SessionSubcommand::List => printer.data(&fetch_all::<SessionList>(client, PATH).await?, |list| session_table(&list.sessions)),
+        SessionSubcommand::List => {
+            printer.data(&fetch_all::<SessionList>(client, &routes::sessions()).await?, |list| session_table(&list.sessions))
+        }
         SessionSubcommand::Show { id } => {
-            printer.data(&client.get(&format!("{PATH}/{id}")).await?, |one| session_table(std::slice::from_ref(one)))
+            printer.data(&client.get(&routes::session(id)).await?, |one| session_table(std::slice::from_ref(one)))
         }
         SessionSubcommand::Create { name, ttl, host, lock_delay, delete_keys } => {
-            let path = ttl.map_or_else(|| PATH.to_owned(), |ttl| format!("{PATH}?ttl={}", duration_parameter(ttl)));
             let lock_delay_ms = lock_delay.unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
             let body = SessionBody { name, host, lock_delay_ms, delete_keys };
-            let created: SessionInfo = client.write_once(ApiRequest::new(Method::POST, path).json(&body)).await?;
+            let created = send(routes::sessions().with_ttl(ttl).post().json(&body)).await?;
             printer.data(&created, |created| format!("{}\n", created.id))
         }
-        SessionSubcommand::Renew { id } => {
-            printer.result(&send(Method::POST, format!("{PATH}/{id}/renew")).await?, |_| format!("renewed {id}\n"))
-        }
-        SessionSubcommand::Delete { id } => {
-            printer.result(&send(Method::DELETE, format!("{PATH}/{id}")).await?, |_| format!("ended {id}\n"))
-        }
+        SessionSubcommand::Renew { id } => printer.result(&send(routes::renew_session(id).post()).await?, |_| format!("renewed {id}\n")),
+        SessionSubcommand::Delete { id } => printer.result(&send(routes::session(id).delete()).await?, |_| format!("ended {id}\n")),
     }
 }

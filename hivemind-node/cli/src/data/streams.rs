@@ -8,12 +8,12 @@ use hivemind_api::model::{
     Consumers, EventCount, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written,
 };
 use hivemind_api::text_table::table;
-use hivemind_client::{ApiRequest, percent_encoded};
+use hivemind_client::ApiRequest;
+use hivemind_client::routes::{self, Route};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
 use hivemind_core::size_text;
 use hivemind_daemon::settings_file::format_duration;
-use http::Method;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
 
@@ -139,32 +139,28 @@ pub(crate) async fn run(client: ApiClient, subcommand: &StreamSubcommand, printe
     }
 }
 
-fn path(stream: &StreamName) -> String {
-    format!("/api/v1/streams/{stream}")
-}
-
 async fn create(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is_table: bool, printer: &Printer) -> Result<(), CliError> {
     if limits.versions.is_some() && !is_table {
         return Err(CliError::Usage("only a table has versions; add --table".to_owned()));
     }
     let body = StreamBody { table: is_table, ..limits.apply_to(StreamBody::default()) };
-    let created: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body).if_revision(Some(0))).await?;
+    let created: Stream = client.write_once(routes::stream(name).put().json(&body).if_revision(Some(0))).await?;
     limits.set_versions(client, name).await.inspect_err(|_| printer.note(&format!("{name} was created, but without --versions")))?;
     let retention = retention(client, &created).await;
     printer.result(&created, |stream| format!("created {}, which {retention}\n", stream.name))
 }
 
 async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, printer: &Printer) -> Result<(), CliError> {
-    let Stream { table, keep_s, max_records, max_bytes, .. } = client.get(&path(name)).await?;
+    let Stream { table, keep_s, max_records, max_bytes, .. } = client.get(&routes::stream(name)).await?;
     limits.set_versions(client, name).await?;
     let body = limits.apply_to(StreamBody { table, keep_s, max_records, max_bytes });
-    let changed: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body)).await?;
+    let changed: Stream = client.write_once(routes::stream(name).put().json(&body)).await?;
     let retention = retention(client, &changed).await;
     printer.result(&changed, |stream| format!("{} now {retention}\n", stream.name))
 }
 
 async fn protect(client: &ApiClient, name: &StreamName, is_protected: bool, printer: &Printer) -> Result<(), CliError> {
-    let request = ApiRequest::new(Method::PUT, format!("{}/protection", path(name))).json(&LogProtection::new(is_protected));
+    let request = routes::protection(name).put().json(&LogProtection::new(is_protected));
     printer.result(&client.write::<LogProtection>(request).await?, |_| match is_protected {
         true => format!("protected {name}; its readers now need a credential with a grant such as 'read */{name}'\n"),
         false => format!("ended the protection of {name}\n"),
@@ -174,7 +170,7 @@ async fn protect(client: &ApiClient, name: &StreamName, is_protected: bool, prin
 impl StreamLimits {
     async fn set_versions(&self, client: &ApiClient, name: &StreamName) -> Result<(), CliError> {
         let Some(versions) = self.versions else { return Ok(()) };
-        let request = ApiRequest::new(Method::PUT, format!("{}/versions", path(name))).json(&KeptVersions::new(versions));
+        let request = routes::versions(name).put().json(&KeptVersions::new(versions));
         client.write::<KeptVersions>(request).await.map(drop)
     }
 
@@ -192,8 +188,7 @@ impl StreamLimits {
 /// What a stream keeps, as a clause.
 async fn retention(client: &ApiClient, stream: &Stream) -> String {
     // Older clusters have no versions.
-    let kept =
-        if stream.table { client.get::<KeptVersions>(&format!("/api/v1/streams/{}/versions", stream.name)).await.ok() } else { None };
+    let kept = if stream.table { client.get::<KeptVersions>(&routes::versions(&stream.name)).await.ok() } else { None };
     let versions = kept.filter(|kept| kept.versions > 0).map(|kept| format!(", and always the last {} of each key", kept.versions));
     let limits = [
         stream.keep_s.map(|seconds| format!("for {}", format_duration(std::time::Duration::from_secs(seconds)))),
@@ -210,7 +205,7 @@ async fn retention(client: &ApiClient, stream: &Stream) -> String {
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let streams: Streams = client.get("/api/v1/streams").await?;
+    let streams: Streams = client.get(&routes::streams()).await?;
     printer.data(&streams, |streams| {
         let row = |stream: &Stream| {
             let kind = if stream.table { "table" } else { "log" };
@@ -223,10 +218,10 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 }
 
 async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Result<(), CliError> {
-    let stream: Stream = client.get(&path(name)).await?;
-    let consumers: Consumers = client.get(&format!("{}/consumers", path(name))).await?;
+    let stream: Stream = client.get(&routes::stream(name)).await?;
+    let consumers: Consumers = client.get(&routes::consumers(name)).await?;
     let retention = retention(client, &stream).await;
-    let is_protected = match client.get::<LogProtection>(&format!("{}/protection", path(name))).await {
+    let is_protected = match client.get::<LogProtection>(&routes::protection(name)).await {
         // Older clusters have no protected logs.
         Err(CliError::Refused(_)) => false,
         found => found?.protected,
@@ -244,17 +239,17 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
 
 async fn delete(client: &ApiClient, name: &StreamName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
     if !is_confirmed {
-        let stream: Stream = client.get(&path(name)).await?;
+        let stream: Stream = client.get(&routes::stream(name)).await?;
         printer.note(&format!("this deletes {name} with its records ({}) and consumers ({})", stream.records, stream.consumers));
     }
     confirm(is_confirmed, printer)?;
-    let deleted: Stream = client.write_once(ApiRequest::new(Method::DELETE, path(name))).await?;
+    let deleted: Stream = client.write_once(routes::stream(name).delete()).await?;
     printer.result(&deleted, |stream| format!("deleted {} with {} records\n", stream.name, stream.records))
 }
 
 /// Writes each line of standard input as a record.
 async fn append(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
-    let records = format!("{}/records", path(stream));
+    let records = routes::records(stream);
     let write = async |lines: &[Vec<u8>]| client.write::<Written>(request_for(&records, subject, lines)).await.map_err(mention_queue);
     let (count, last) = send_input("written", write).await?;
     printer.result(&json!({ "count": count, "revision": last.revision }), |_| {
@@ -273,7 +268,7 @@ fn mention_queue(error: CliError) -> CliError {
 
 /// Queues each line of standard input as an event.
 async fn queue(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
-    let path = format!("/api/v1/host/queue/{stream}");
+    let path = routes::queue(stream);
     let has_answered = Cell::new(false);
     let write = async |lines: &[Vec<u8>]| {
         client.write_across_restart::<EventCount>(request_for(&path, subject, lines), has_answered.replace(true)).await
@@ -300,10 +295,9 @@ async fn send_input<T>(verb: &str, send: impl AsyncFn(&[Vec<u8>]) -> Result<T, C
     }
 }
 
-fn request_for(records: &str, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
+fn request_for(records: &Route, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
     match lines {
-        [line] => ApiRequest::new(Method::POST, format!("{records}/{}", percent_encoded(subject)))
-            .content("application/octet-stream", line.clone()),
+        [line] => records.clone().for_subject(subject).post().content("application/octet-stream", line.clone()),
         _ => {
             let record = |line: &Vec<u8>| {
                 let (text, base64) = match std::str::from_utf8(line) {
@@ -312,7 +306,7 @@ fn request_for(records: &str, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
                 };
                 NewRecord { subject: subject.to_owned(), text, base64, ..NewRecord::default() }
             };
-            ApiRequest::new(Method::POST, records.to_owned()).json(&RecordBatch { records: lines.iter().map(record).collect() })
+            records.clone().post().json(&RecordBatch { records: lines.iter().map(record).collect() })
         }
     }
 }

@@ -36,6 +36,8 @@ pub struct EffectiveSettings {
     pub certificate: Option<CertificateFiles>,
     pub(crate) metrics_listen: Vec<MetricsAddress>,
     pub(crate) offline: OfflineSettings,
+    /// Whether the operator has set `http.max_rate`.
+    pub(crate) has_max_rate: bool,
     /// Each setting with its origin.
     pub values: Vec<DaemonSetting>,
     /// Why the name or an address was not found. That can change, for example when the network is up.
@@ -81,6 +83,7 @@ impl EffectiveSettings {
         let metrics_listen = document.get("http.metrics_listen", MetricsAddress::read_list).unwrap_or_default();
         let site = document.peek("site", read_site).flatten();
         let offline = OfflineSettings::read(&mut document);
+        let has_max_rate = document.origin_of("http.max_rate").is_some();
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
         Ok(EffectiveSettings {
@@ -90,6 +93,7 @@ impl EffectiveSettings {
             certificate,
             metrics_listen,
             offline,
+            has_max_rate,
             values,
             missing,
             sources: sources.clone(),

@@ -139,7 +139,7 @@ fn http_settings() -> Vec<Setting> {
         Setting::new(
             "max_rate",
             200,
-            "Requests per second from one address or IPv6 /64, and twice as many at once. The Unix socket has no limit. 1 to 1000000.",
+            "Requests per second from one address or IPv6 /64, and twice as many at once. Loopback has a limit only if this is set, and the Unix socket never. 1 to 1000000.",
         ),
         Setting::new(
             "park_web_hooks_after",

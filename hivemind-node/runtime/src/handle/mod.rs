@@ -42,8 +42,8 @@ use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
 pub(crate) use group_calls::group_of;
-pub(crate) use region_access::propose_encoded;
 pub use region_access::{ask_later, propose_later, until_offline};
+pub(crate) use region_access::{propose_encoded, propose_patiently};
 use table_copies::{CopyStatus, TableCopies};
 
 use crate::ca_key_store::CaKeyStore;
@@ -190,6 +190,11 @@ impl NodeHandle {
         reason.ok().flatten().unwrap_or(StopReason::Killed)
     }
 
+    /// The object of this type that one of the node's roles offers. `None` if there is no such role, or if it has not started.
+    pub fn role_handle<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
+        self.role_handles.iter().filter_map(|handle| handle.get()).find_map(|handle| Arc::clone(handle).downcast().ok())
+    }
+
     /// A client of the region with this name, which writes in the name of this node. Every cluster has the region `global`.
     pub fn region(&self, name: &str) -> RegionClient {
         RegionClient::of_node(Arc::new(self.clone()), name, self.driver_status.borrow().machine.name.as_str().into())
@@ -273,11 +278,6 @@ impl NodeHandle {
         self.role_metrics.iter().flat_map(MetricsReader::read).collect()
     }
 
-    /// The object of this type that one of the node's roles offers. `None` if there is no such role, or if it has not started.
-    pub fn role_handle<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
-        self.role_handles.iter().filter_map(|handle| handle.get()).find_map(|handle| Arc::clone(handle).downcast().ok())
-    }
-
     /// Changes what is registered for these hosts in the view.
     pub(crate) async fn set_registered(&self, hosts: Vec<(NodeId, Option<Bytes>)>) {
         self.send_input(MachineInput::Registered { hosts }).await;
@@ -326,7 +326,7 @@ impl NodeHandle {
         self.send_command(group, command.into(), false).await
     }
 
-    async fn send_command(&self, group: GroupId, command: GroupRequest, is_patient: bool) -> GroupOutcome {
+    pub(crate) async fn send_command(&self, group: GroupId, command: GroupRequest, is_patient: bool) -> GroupOutcome {
         let (response, received) = oneshot::channel();
         let request = Request::ProposeToGroup { group, command, is_patient, response };
         if self.requests.send(request).await.is_err() {

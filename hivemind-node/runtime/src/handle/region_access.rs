@@ -99,6 +99,10 @@ impl NodeAccess for NodeHandle {
         })
     }
 
+    fn api_node(&self) -> Option<&dyn hivemind_client::ApiNode> {
+        Some(self)
+    }
+
     fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
         Some(self.view()?.cluster_state.credential_of(&secret.hash())?.1.label.as_str().into())
     }
@@ -197,6 +201,10 @@ async fn propose_step(
 
 pub(crate) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Bytes, ClientError> {
     send(node, client, command, false).await
+}
+
+pub(crate) async fn propose_patiently(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Bytes, ClientError> {
+    send(node, client, command, true).await
 }
 
 /// Every command of every route passes here, so none can forget its `Idempotency-Key`.

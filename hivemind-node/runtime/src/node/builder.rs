@@ -7,13 +7,14 @@ use std::sync::atomic::Ordering;
 
 use hivemind_core::error::NameError;
 use hivemind_core::groups::InstalledGroup;
-use hivemind_core::ids::{NodeName, SectionKind};
+use hivemind_core::ids::{ClusterId, NodeName, SectionKind};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
 use hivemind_core::regions::Region;
 use hivemind_core::role::{InstalledRole, Role};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
+use hivemind_core::wire::access::AdmissionPolicy;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::{Location, SiteName};
@@ -43,6 +44,7 @@ use crate::handle::NodePublishError;
 use crate::handle::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
 use crate::handle::table_copies::CopyPrefixes;
 use crate::seeds::{DEFAULT_PORT, Seed};
+use crate::state_machine::{Installation, StateMachine};
 
 /// Configures a node. [`Node::join`] creates a builder that needs only a join token:
 ///
@@ -53,7 +55,7 @@ use crate::seeds::{DEFAULT_PORT, Seed};
 /// | what it does with the data of others | [`role`](Self::role) |
 /// | what others may run on it | [`commands`](Self::commands) |
 /// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`site`](Self::site), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
-/// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region) |
+/// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region), [`state_machine`](Self::state_machine) |
 /// | without a link | [`max_queue_size`](Self::max_queue_size), [`copy_prefixes`](Self::copy_prefixes) |
 /// | tuning | [`settings`](Self::settings) |
 ///
@@ -68,6 +70,8 @@ pub struct NodeBuilder {
     site: Option<SiteName>,
     is_behind_nat: bool,
     bootstrap: bool,
+    /// Whether the node creates a cluster and its CA, unless it has a certificate.
+    is_founder: bool,
     seeds: Vec<Seed>,
     voter: bool,
     certify_addresses: bool,
@@ -76,6 +80,7 @@ pub struct NodeBuilder {
     publishes: Vec<SectionKind>,
     roles: Vec<InstalledRole>,
     groups: Vec<InstalledGroup>,
+    state_machines: Vec<Installation>,
     commands: Commands,
     settings: Settings,
     transport_settings: TransportSettings,
@@ -116,6 +121,7 @@ impl NodeBuilder {
             site: None,
             is_behind_nat: false,
             bootstrap: false,
+            is_founder: false,
             seeds: Vec::new(),
             voter: false,
             certify_addresses: false,
@@ -124,6 +130,7 @@ impl NodeBuilder {
             publishes: Vec::new(),
             roles: Vec::new(),
             groups: vec![Region::global()],
+            state_machines: Vec::new(),
             commands: Commands::default(),
             settings: Settings::default(),
             transport_settings: TransportSettings::default(),
@@ -137,6 +144,10 @@ impl NodeBuilder {
     pub(super) fn with_name(name: &str) -> Self {
         let name = NodeName::new(name).map_err(|source| InvalidName { name: name.to_owned(), source });
         NodeBuilder { name, ..NodeBuilder::new(NodeName::new("invalid").expect("a valid name")) }
+    }
+
+    pub(super) fn founder(self) -> Self {
+        NodeBuilder { is_founder: true, ..self }.bootstrap()
     }
 
     /// Joins the cluster with the token in this file, which `hivemind token create` printed. The file is only read if the data folder has
@@ -231,6 +242,13 @@ impl NodeBuilder {
     /// Takes part in a region: the node may become a voter of it, and then keeps all its records. Default: none.
     pub fn region(mut self, name: RegionName) -> Self {
         self.roles.push(InstalledRole::new(RegionHost { name }));
+        self
+    }
+
+    /// Installs a [`StateMachine`]. A new cluster starts it with this state. The first node, and each that may vote or that uses it, must install
+    /// it from its first start on.
+    pub fn state_machine(mut self, initial: impl StateMachine) -> Self {
+        self.state_machines.push(Installation::new(initial));
         self
     }
 
@@ -336,6 +354,12 @@ impl NodeBuilder {
     pub async fn start(mut self) -> Result<Node, NodeStartError> {
         let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
         let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
+        self.groups.extend(Installation::into_groups(self.state_machines).map_err(NodeStartError::StateMachineName)?);
+        if self.is_founder {
+            let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
+            self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
+            self.settings.control.admission = AdmissionPolicy::Enrolled;
+        }
         let own_site = self.site.clone().or(self.settings.location().map(|location| location.site));
         let token_site = site_of_token(&self.identity, &location, own_site.as_ref())?.filter(|_| own_site.is_none());
         if let Some(site) = self.site.or(token_site) {
@@ -363,7 +387,13 @@ impl NodeBuilder {
         if let Some(folder) = folder.as_ref().filter(|_| own_site.is_some()) {
             crate::enroll::save_token_site(folder, None)?;
         }
-        let bootstrap = if self.bootstrap { Some(ClusterBootstrap { cluster, tag: random_number()? }) } else { None };
+        // A node that a token has admitted must not start a second cluster under the same id.
+        let was_enrolled = !first_voters.keys.is_empty();
+        let bootstrap = if self.bootstrap && !(self.is_founder && was_enrolled) {
+            Some(ClusterBootstrap { cluster, tag: random_number()? })
+        } else {
+            None
+        };
         let mut seeds = self.seeds;
         for address in first_voters.addresses.into_iter().map(Seed::from) {
             if !seeds.contains(&address) {

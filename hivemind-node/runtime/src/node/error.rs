@@ -53,6 +53,11 @@ impl fmt::Debug for Error {
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum NodeStartError {
+    /// The name of a [`StateMachine`](crate::StateMachine) is not valid, or cannot be told from another one.
+    #[error(
+        "choose another name for the state machine `{0}`: 1 to 24 characters of a-z, 0-9, '-' and '_', and unlike `global` and the others"
+    )]
+    StateMachineName(&'static str),
     /// The name is not valid.
     #[error("`{name}` is not a valid node name: {source}")]
     Name {

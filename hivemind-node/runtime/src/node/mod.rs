@@ -55,6 +55,33 @@ impl Node {
         NodeBuilder::with_name(name).data_dir(folder)
     }
 
+    /// Configures the first node of a new cluster. It is a voter, and admits others with [`create_token`](NodeHandle::create_token).
+    ///
+    /// Only a start with an empty folder creates a cluster; later ones are the same member. So if the folder is lost, use [`Node::join`].
+    ///
+    /// ```
+    /// # use hivemind_runtime as hivemind_node;
+    /// use hivemind_node::{JoinTokenRequest, Node};
+    ///
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), hivemind_node::Error> {
+    /// # let data = tempfile::tempdir()?;
+    /// # let (data, address) = (data.path(), "127.0.0.1:0".parse()?);
+    /// let first = Node::create("eu1", data.join("eu1")).listen(address).start().await?;
+    /// first.joined().await?;
+    /// let token = first.create_token(JoinTokenRequest::for_voters(2)).await?;
+    ///
+    /// // On another machine, which has got `token.line()`:
+    /// let second = Node::join("eu2", data.join("eu2")).listen(address).token(token).voter(true).start().await?;
+    /// assert_eq!(second.joined().await?.members().count(), 2);
+    /// # tokio::join!(first.stop(), second.stop());
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn create(name: &str, folder: impl Into<PathBuf>) -> NodeBuilder {
+        NodeBuilder::with_name(name).data_dir(folder).founder()
+    }
+
     /// Configures a node without a data folder. Set the storage next.
     pub fn builder(name: NodeName) -> NodeBuilder {
         NodeBuilder::new(name)

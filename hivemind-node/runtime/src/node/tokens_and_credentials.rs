@@ -6,11 +6,12 @@ use std::time::Duration;
 use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::{Digest256, Position};
 use hivemind_core::keys::hash;
-use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right};
+use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right, RolePermissions};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::SITES;
 use hivemind_core::wire::grants::Grants;
+use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::KeyError;
@@ -37,6 +38,40 @@ pub struct JoinTokenRequest {
     pub ttl: Duration,
     /// How many nodes it can admit.
     pub uses: u32,
+}
+
+impl JoinTokenRequest {
+    /// A token for this number of hosts, which is valid for an hour. They may publish and read all sections, and read all records.
+    pub fn for_hosts(uses: u32) -> Self {
+        let roles = ["host", "observer"].map(|name| RolePermissions::unrestricted(RoleSpec::new(name).name)).into();
+        JoinTokenRequest {
+            label: Label::new("created by a program").expect("a valid label"),
+            permissions: NodePermissions { roles, voter: false, grants: Grants::on_everything(Right::Read) },
+            ttl: Duration::from_hours(1),
+            uses,
+        }
+    }
+
+    /// The same for nodes that may [vote](crate::NodeBuilder::voter). They may do everything with records.
+    pub fn for_voters(uses: u32) -> Self {
+        let mut request = JoinTokenRequest::for_hosts(uses);
+        request.permissions.voter = true;
+        request
+    }
+
+    /// Also permits this role.
+    #[must_use]
+    pub fn with_role(mut self, role: &RoleSpec) -> Self {
+        self.permissions.roles.push(role.into());
+        self
+    }
+
+    /// Replaces what the hosts may do with records.
+    #[must_use]
+    pub fn with_grants(mut self, grants: Grants) -> Self {
+        self.permissions.grants = grants;
+        self
+    }
 }
 
 /// Why no token or credential was created.
@@ -154,11 +189,8 @@ impl NodeHandle {
             Err(_) => Err(SecretCreationError::NotCommitted(Outcome::OutcomeUnknown)),
         }
     }
-}
 
-#[doc(hidden)]
-impl NodeHandle {
-    /// Creates a join token. Show it once; the cluster does not store its secret.
+    /// Creates a join token. Only voters can do this, and the cluster does not store its secret. [`Node::create`](crate::Node::create) has an example.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -191,7 +223,10 @@ impl NodeHandle {
         let credential = Credential { label, hash: created.hash(), right, grants };
         self.propose_creation(ControlOperation::CreateCredential { id: created.id, credential }).await.map(|()| created)
     }
+}
 
+#[doc(hidden)]
+impl NodeHandle {
     /// Like [`NodeHandle::create_credential`], with a lifetime.
     ///
     /// # Errors

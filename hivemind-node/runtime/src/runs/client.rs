@@ -1,14 +1,17 @@
-//! Sends runs through a node, and reads their results.
+//! Sends runs through a node or over HTTP, and reads their results.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
-use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
+use hivemind_client::{ClientError, Consistency, HttpClient, NodeSide as _, RegionClient};
 use hivemind_core::ids::NodeName;
 use hivemind_core::keys::Keys;
 use hivemind_core::regions::{
     RegionAnswer, RegionCommand, RegionQuery, RegionResult, RunAnswer, RunChanges, RunCommand, RunQuery, RunSummary, SubjectFilter,
 };
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::{RunId, RunSpec, RunSpecError, SignedRun, TargetResult};
@@ -16,6 +19,7 @@ use hivemind_core::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQ
 use hivemind_core::wire::target_tree::TargetTree;
 use thiserror::Error;
 
+use super::http;
 use super::signing_key::SigningKey;
 use crate::handle::NodeHandle;
 
@@ -57,13 +61,19 @@ pub struct Selection {
     pub admitted: u32,
 }
 
-/// Sends and reads runs with the grants of a node. [`NodeHandle::runs`] returns one. Cheap to clone.
+/// Sends and reads runs. [`NodeHandle::runs`] and [`RunClient::over_http`] return one. Cheap to clone.
 ///
 /// Reading needs the grant `read global/runs`. Sending, cancelling and reading output need `write global/runs`.
 #[derive(Clone, Debug)]
 pub struct RunClient {
-    node: NodeHandle,
+    access: Access,
     region: RegionClient,
+}
+
+#[derive(Clone, Debug)]
+enum Access {
+    Node(Box<NodeHandle>),
+    Http(HttpClient),
 }
 
 impl NodeHandle {
@@ -76,18 +86,31 @@ impl NodeHandle {
 impl RunClient {
     /// `region` is a client of the region `global`.
     pub fn new(node: NodeHandle, region: RegionClient) -> Self {
-        RunClient { node, region }
+        RunClient { access: Access::Node(Box::new(node)), region }
+    }
+
+    /// A client for a program without a node. It has all methods but [`hosts`](Self::hosts), [`list`](Self::list) and [`changes`](Self::changes),
+    /// whose results have fields that the HTTP API leaves out.
+    pub fn over_http(http: &HttpClient) -> Self {
+        RunClient { access: Access::Http(http.clone()), region: http.region(RegionName::GLOBAL) }
     }
 
     /// The same client with the grants of a credential. If that is revoked, no further target of its runs starts.
     #[must_use]
     pub fn with_credential(self, secret: &str) -> Self {
-        RunClient { region: self.region.with_credential(secret), ..self }
+        match self.access {
+            Access::Http(http) => RunClient::over_http(&http.with_credential(secret)),
+            access @ Access::Node(_) => RunClient { access, region: self.region.with_credential(secret) },
+        }
     }
 
     async fn ask(&self, question: RunQuestion) -> Result<RunResponse, RunClientError> {
+        let node = match &self.access {
+            Access::Node(node) => node,
+            Access::Http(client) => return Ok(Box::pin(http::ask(client, question)).await?),
+        };
         for _ in 0..ATTEMPTS {
-            match self.node.ask_about_runs(question.clone(), self.region.credential().cloned()).await {
+            match node.ask_about_runs(question.clone(), self.region.credential().cloned()).await {
                 RunResponse::Failed(QuestionError::NoAnswer) => {}
                 RunResponse::Failed(error) => return Err(error.into()),
                 response => return Ok(response),
@@ -127,30 +150,45 @@ impl RunClient {
     /// # Errors
     /// [`RunClientError`].
     pub async fn start(&self, spec: RunSpec, targets: Vec<NodeName>, key: &SigningKey) -> Result<RunId, RunClientError> {
-        let view = self.node.view().ok_or(ClientError::Unavailable)?;
-        let run = key.sign(spec, &targets, view.cluster_state.cluster(), self.node.wall_time());
+        let (cluster, now) = match &self.access {
+            Access::Node(node) => (node.view().ok_or(ClientError::Unavailable)?.cluster_state.cluster(), node.wall_time()),
+            Access::Http(client) => {
+                let cluster = Box::pin(http::cluster_of(client, &targets)).await?;
+                (cluster, Timestamp(u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX)))
+            }
+        };
+        let run = key.sign(spec, &targets, cluster, now);
         self.send(run, targets).await
     }
 
     /// Sends a run that was signed elsewhere. The same run gets the same id again.
     pub async fn send(&self, run: SignedRun, targets: Vec<NodeName>) -> Result<RunId, RunClientError> {
-        let (request, view) = (&run.request, self.node.view().ok_or(ClientError::Unavailable)?);
-        request.spec.check()?;
-        let keys: Arc<dyn Keys> = self.node.identity().keys().clone();
-        let is_for_targets = request.cluster == view.cluster_state.cluster() && request.targets == TargetTree::new(targets.clone()).root();
-        if !is_for_targets || !run.has_valid_signature(&*keys) {
-            return Err(RunClientError::Signature);
-        }
-        let difference = request.created.0.abs_diff(self.node.wall_time().0);
-        if difference > MAX_CLOCK_DIFFERENCE_MS {
-            return Err(RunClientError::Clock { seconds: difference / 1000 });
-        }
-        let find_id = |hash| Some(view.cluster_state.credential_of(&hash)?.0);
-        let credential = self.region.credential().and_then(|secret| find_id(secret.hash()));
+        run.request.spec.check()?;
+        let credential = match &self.access {
+            Access::Node(node) => self.verify(node, &run, &targets)?,
+            // The node at the other end does that.
+            Access::Http(_) => None,
+        };
         match self.change(RunCommand::Send { run: Arc::new(run), targets, author: Arc::clone(self.region.author()), credential }).await? {
             RegionResult::Written { first, .. } => Ok(RunId(first.0)),
             _ => Err(ClientError::Unsupported.into()),
         }
+    }
+
+    /// Checks the signature and the time of a run. Returns the credential of this client.
+    fn verify(&self, node: &NodeHandle, run: &SignedRun, targets: &[NodeName]) -> Result<Option<CredentialId>, RunClientError> {
+        let (request, view) = (&run.request, node.view().ok_or(ClientError::Unavailable)?);
+        let keys: Arc<dyn Keys> = node.identity().keys().clone();
+        let is_for_targets = request.cluster == view.cluster_state.cluster() && request.targets == TargetTree::new(targets.to_vec()).root();
+        if !is_for_targets || !run.has_valid_signature(&*keys) {
+            return Err(RunClientError::Signature);
+        }
+        let difference = request.created.0.abs_diff(node.wall_time().0);
+        if difference > MAX_CLOCK_DIFFERENCE_MS {
+            return Err(RunClientError::Clock { seconds: difference / 1000 });
+        }
+        let find_id = |hash| Some(view.cluster_state.credential_of(&hash)?.0);
+        Ok(self.region.credential().and_then(|secret| find_id(secret.hash())))
     }
 
     /// Lets no further target start, and stops the commands that run. With `is_forced`, targets that are not reachable count as interrupted,
@@ -163,15 +201,21 @@ impl RunClient {
     }
 
     async fn change(&self, command: RunCommand) -> Result<RegionResult, RunClientError> {
-        let command = RegionCommand::Runs(command);
-        let mut result = self.region.change(&command).await;
+        let mut result = self.change_once(&command).await;
         for _ in 1..ATTEMPTS {
             if result == Err(ClientError::OutcomeUnknown) {
                 // A later refusal says nothing about the first attempt.
-                result = self.region.change(&command).await.map_err(|_| ClientError::OutcomeUnknown);
+                result = self.change_once(&command).await.map_err(|_| ClientError::OutcomeUnknown);
             }
         }
         Ok(result?)
+    }
+
+    async fn change_once(&self, command: &RunCommand) -> Result<RegionResult, ClientError> {
+        match &self.access {
+            Access::Node(_) => self.region.change(&RegionCommand::Runs(command.clone())).await,
+            Access::Http(client) => Box::pin(http::change(client, command)).await,
+        }
     }
 
     /// Some runs before one, the newest first, with a command whose subject matches the filter. Empty after the oldest one.
@@ -203,10 +247,14 @@ impl RunClient {
     /// # Errors
     /// [`RunClientError`].
     pub async fn wait(&self, id: RunId) -> Result<BTreeMap<NodeName, TargetResult>, RunClientError> {
+        let node = match &self.access {
+            Access::Node(node) => node,
+            Access::Http(client) => return Ok(Box::pin(http::wait(client, id)).await?),
+        };
         let (mut results, mut version) = (BTreeMap::new(), 0);
         loop {
             let changes = match self.changes(id, version, true).await {
-                Err(RunClientError::Region(ClientError::Unavailable)) if self.node.is_running() => {
+                Err(RunClientError::Region(ClientError::Unavailable)) if node.is_running() => {
                     tokio::time::sleep(std::time::Duration::from_millis(250)).await;
                     continue;
                 }

@@ -4,6 +4,7 @@ mod agent;
 mod client;
 mod command;
 mod executor_task;
+mod http;
 pub mod input;
 mod output_store;
 mod root_service;

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use axum::http::HeaderValue;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Readiness};
+use hivemind_client::Retry;
 use hivemind_core::machine::Phase;
 
 use super::status::{milliseconds, phase};
@@ -17,7 +19,7 @@ use crate::response;
 const TEXT_TYPE: &str = "text/plain; charset=utf-8";
 
 const HEALTH: Route =
-    Operation::text("/healthz", "getHealth", "Whether the process is running", TEXT_TYPE).handled_by(|_| Box::pin(healthz()));
+    Operation::text("/healthz", "getHealth", "Whether the process is running", TEXT_TYPE).handled_by(|request| Box::pin(healthz(request)));
 const READINESS: Route = Operation {
     right: None,
     ..Operation::read::<Readiness>("/readyz", "getReadiness", "Whether the node is a member and ready for requests")
@@ -29,8 +31,12 @@ const READINESS: Route = Operation {
 pub(crate) const ROUTES: &[Route] =
     &[HEALTH, HEALTH.as_health_check("checkHealth"), READINESS, READINESS.as_health_check("checkReadiness")];
 
-async fn healthz() -> Result<Response, ApiError> {
-    Ok(response::text(TEXT_TYPE, "ok\n"))
+async fn healthz(request: &RequestContext) -> Result<Response, ApiError> {
+    let mut response = response::text(TEXT_TYPE, "ok\n");
+    if request.app.handle.view().is_some_and(|view| Retry::is_possible(&view)) {
+        response.headers_mut().insert(hivemind_api::REPEATS_WRITES, HeaderValue::from_static("true"));
+    }
+    Ok(response)
 }
 
 route_query! {

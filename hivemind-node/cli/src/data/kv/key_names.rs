@@ -2,7 +2,7 @@
 
 use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix, unescape};
 use hivemind_api::model::{KeyPage, Record};
-use hivemind_client::percent_encoded;
+use hivemind_client::routes;
 
 use super::Table;
 use crate::error::CliError;
@@ -40,7 +40,7 @@ impl Table {
     }
 
     async fn has_keys(&self, parameter: &str, value: &str) -> Result<bool, CliError> {
-        let path = format!("/api/v1/kv?table={}&{parameter}={}&limit=1", self.name, percent_encoded(value));
+        let path = routes::keys(&self.name).with(parameter, value).with("limit", 1);
         let page: KeyPage = self.client.get_exact_records(&path).await?;
         Ok(!page.records.is_empty())
     }

@@ -17,11 +17,11 @@ use hivemind_api::key_escape::{stored_key, stored_prefix};
 use hivemind_api::model::{DeletedKeys, KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::later::PROTECTED;
-use hivemind_client::{ApiRequest, ServerSentEvent, duration_parameter, percent_encoded};
+use hivemind_client::routes::{self, Route};
+use hivemind_client::{ApiRequest, ServerSentEvent};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{DEFAULT_TABLE, MAX_BODY_BYTES, StreamName};
-use http::Method;
 
 pub(crate) use self::key_names::restore_key;
 use self::key_names::with_written_key;
@@ -195,14 +195,14 @@ impl Table {
         Table { client, name: name.map_or_else(|| DEFAULT_TABLE.to_owned(), ToString::to_string) }
     }
 
-    fn path(&self, stored: &str) -> String {
-        format!("/api/v1/kv/{}?table={}", percent_encoded(stored), self.name)
+    fn path(&self, stored: &str) -> Route {
+        routes::key(&self.name, stored)
     }
 
     async fn put(&self, key: &str, value: &str, ttl: Option<Duration>, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
         let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
-        let path = self.path(&self.key_to_write(key).await?) + &ttl_parameter(ttl);
-        let written = self.write(Method::PUT, path, body, expected).await.map_err(|error| with_written_key(error, key))?;
+        let path = self.path(&self.key_to_write(key).await?).with_ttl(ttl);
+        let written = self.write(path.put(), body, expected).await.map_err(|error| with_written_key(error, key))?;
         printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
     }
 
@@ -219,12 +219,12 @@ impl Table {
     /// Prints the keys page by page, so that their number needs no memory. All pages have the revision of the first one.
     async fn print_pages(
         &self,
-        resource: &str,
+        resource: Route,
         prefix: &str,
         printer: &Printer,
         mut format: impl FnMut(&mut KeyEntries) -> Result<String, CliError>,
     ) -> Result<(), CliError> {
-        let path = format!("/api/v1/{resource}?table={}&prefix={}", self.name, percent_encoded(prefix));
+        let path = resource.with("prefix", prefix);
         let first: Permitted<KeyEntries> = self.client.get_exact_records(&path).await?;
         note_left_out(first.left_out.as_ref(), printer);
         let mut page = first.answer;
@@ -232,9 +232,9 @@ impl Table {
         while printer.part(&format(&mut page)?)?
             && let Some(after) = &page.next
         {
-            let path = format!("{path}&after={}", percent_encoded(after));
+            let path = path.clone().with("after", after);
             if let Some(first) = revision {
-                match self.client.get_exact_records(&format!("{path}&revision={first}")).await {
+                match self.client.get_exact_records(&path.clone().with("revision", first)).await {
                     Ok(next) => {
                         page = next;
                         continue;
@@ -251,7 +251,7 @@ impl Table {
 
     async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut first = None;
-        self.print_pages("kv", &self.checked_prefix(prefix).await?, printer, |page| {
+        self.print_pages(routes::keys(&self.name), &self.checked_prefix(prefix).await?, printer, |page| {
             for entry in &mut page.records {
                 restore_key(&mut entry.record);
             }
@@ -282,10 +282,10 @@ impl Table {
     async fn delete_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
         let selection = match prefix {
             Some("") => return Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
-            Some(prefix) => format!("prefix={}", percent_encoded(&self.checked_prefix(prefix).await?)),
-            None => format!("filter={}", percent_encoded(">")),
+            Some(prefix) => routes::keys(&self.name).with("prefix", self.checked_prefix(prefix).await?),
+            None => routes::keys(&self.name).with("filter", ">"),
         };
-        let request = ApiRequest::new(Method::DELETE, format!("/api/v1/kv?table={}&{selection}", self.name));
+        let request = selection.delete();
         let mut count = 0;
         let mut all = loop {
             let deleted: Result<Permitted<DeletedKeys>, _> = self.client.write(request.clone()).await;
@@ -310,16 +310,16 @@ impl Table {
 
     async fn delete(&self, key: &str, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
         let path = self.path(&stored_key(key));
-        let written = self.write(Method::DELETE, path, Vec::new(), expected).await.map_err(|error| with_written_key(error, key))?;
+        let written = self.write(path.delete(), Vec::new(), expected).await.map_err(|error| with_written_key(error, key))?;
         printer.result(&written, |_| format!("deleted {key}\n"))
     }
 
-    async fn write(&self, method: Method, path: String, body: Vec<u8>, expected: Option<u64>) -> Result<Written, CliError> {
-        self.client.write(ApiRequest::new(method, path).content("application/octet-stream", body).if_revision(expected)).await
+    async fn write(&self, request: ApiRequest, body: Vec<u8>, expected: Option<u64>) -> Result<Written, CliError> {
+        self.client.write(request.content("application/octet-stream", body).if_revision(expected)).await
     }
 
     async fn transact(&self, steps: Vec<StepBody>) -> Result<KeyEntries, CliError> {
-        let request = ApiRequest::new(Method::POST, format!("/api/v1/transactions?table={}", self.name)).json(&TransactionBody { steps });
+        let request = routes::transactions(&self.name).post().json(&TransactionBody { steps });
         self.client.write_once(request).await
     }
 
@@ -328,8 +328,8 @@ impl Table {
         if let Err(refusal @ CliError::Refused(_)) = self.checked_prefix(prefix).await {
             return Err(refusal);
         }
-        let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(&stored_prefix(prefix)));
-        if let Ok(first) = self.client.get::<Permitted<KeyEntries>>(&format!("{path}&limit=1&consistency=local")).await {
+        let path = routes::keys(&self.name).with("prefix", stored_prefix(prefix));
+        if let Ok(first) = self.client.get::<Permitted<KeyEntries>>(&path.clone().with("limit", 1).with("consistency", "local")).await {
             note_left_out(first.left_out.as_ref(), printer);
         }
         let open = async |after: &mut Option<String>| stream_keys(&self.client, &path, after.as_deref()).await;
@@ -366,8 +366,4 @@ pub(crate) fn read_content() -> Result<Vec<u8>, CliError> {
         return Err(CliError::Refused(format!("the value is larger than {} KiB; nothing was changed", MAX_BODY_BYTES >> 10)));
     }
     Ok(content)
-}
-
-fn ttl_parameter(lifetime: Option<Duration>) -> String {
-    lifetime.map(|time| format!("&ttl={}", duration_parameter(time))).unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use hivemind_api::model::{Content, KeyPage, LeftOut, StepBody};
 use hivemind_client::later::{PROTECTED, prefix_meets_path};
-use hivemind_client::percent_encoded;
+use hivemind_client::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::wire::grants::Grant;
 
@@ -32,14 +32,14 @@ pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
 impl Table {
     /// The protected paths that can have keys with this prefix.
     pub(super) async fn protected_paths(&self, prefix: &str) -> Result<Vec<String>, CliError> {
-        let first_page = format!("/api/v1/kv?table={}&prefix={PROTECTED}", self.name);
+        let first_page = routes::keys(&self.name).with("prefix", PROTECTED);
         let mut next = Some(first_page.clone());
         let mut paths = Vec::new();
         while let Some(path) = next {
             let page: KeyPage = self.client.get_exact_records(&path).await?;
             let marked = page.records.iter().filter_map(|mark| mark.subject.strip_prefix(PROTECTED));
             paths.extend(marked.filter(|path| prefix_meets_path(prefix, path)).map(str::to_owned));
-            next = page.next.map(|after| format!("{first_page}&after={}", percent_encoded(&after)));
+            next = page.next.map(|after| first_page.clone().with("after", after));
         }
         Ok(paths)
     }

@@ -2,9 +2,8 @@
 
 use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::PurgedKey;
-use hivemind_client::{ApiRequest, percent_encoded};
+use hivemind_client::routes;
 use hivemind_core::regions::Subject;
-use http::Method;
 
 use super::Table;
 use crate::error::CliError;
@@ -39,7 +38,7 @@ impl Table {
 
     /// Repeats the request until no value is left.
     async fn remove_values(&self, key: &str) -> Result<PurgedKey, CliError> {
-        let request = ApiRequest::new(Method::POST, format!("/api/v1/purge/{}?table={}", percent_encoded(key), self.name));
+        let request = routes::purge(&self.name, key).post();
         let mut count = 0;
         for _ in 0..MAX_REQUESTS {
             let mut purged: PurgedKey = match self.client.write_once(request.clone()).await {

@@ -8,11 +8,10 @@ use std::path::Path;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
-use hivemind_client::ApiRequest;
 use hivemind_client::later::{MAX_STEPS, PROTECTED, prefix_meets_path};
+use hivemind_client::routes;
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 use hivemind_core::text_file;
-use http::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -128,9 +127,9 @@ impl Table {
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
         // Without the feature `sessions`, keys have no flags.
-        let resource = match self.client.get::<KeyEntries>(&format!("/api/v1/entries?table={}&prefix=/", self.name)).await {
-            Err(CliError::Refused(_)) => "kv",
-            _ => "entries",
+        let resource = match self.client.get::<KeyEntries>(&routes::entries(&self.name).with("prefix", '/')).await {
+            Err(CliError::Refused(_)) => routes::keys(&self.name),
+            _ => routes::entries(&self.name),
         };
         let prefix = self.checked_prefix(prefix).await?;
         // The marks are outside most prefixes, but belong to their keys.
@@ -203,7 +202,7 @@ impl Table {
         let records: Vec<_> =
             batch.into_iter().filter(|(record, flags)| *flags == 0 || record.ttl_s.is_some()).map(|(record, _)| record).collect();
         if !records.is_empty() {
-            let request = ApiRequest::new(Method::POST, format!("/api/v1/streams/{}/records", self.name)).json(&RecordBatch { records });
+            let request = routes::records(&self.name).post().json(&RecordBatch { records });
             self.client.write::<Written>(request).await?;
         }
         Ok(())
@@ -211,7 +210,7 @@ impl Table {
 
     /// A log would accept the keys as subjects, but not keep them.
     async fn refuse_log(&self) -> Result<(), CliError> {
-        let stream: Stream = self.client.get(&format!("/api/v1/streams/{}", self.name)).await?;
+        let stream: Stream = self.client.get(&routes::stream(&self.name)).await?;
         stream.table.then_some(()).ok_or_else(|| CliError::Refused(format!("{} is a log, not a table; nothing was changed", self.name)))
     }
 }

@@ -5,14 +5,13 @@ use std::time::Duration;
 use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::{Record, RecordPage};
 use hivemind_api::text_table::table;
-use hivemind_client::percent_encoded;
+use hivemind_client::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::Subject;
 use hivemind_daemon::settings_file::format_duration;
-use http::Method;
 use serde_json::json;
 
-use super::{Table, content_of, restore_key, ttl_parameter};
+use super::{Table, content_of, restore_key};
 use crate::data::record_output::value_text;
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -24,7 +23,7 @@ impl Table {
         let stored = Subject::key(&stored_key(key)).map_err(CliError::refused)?;
         let (mut versions, mut from) = (Vec::new(), "start".to_owned());
         loop {
-            let path = format!("/api/v1/streams/{}/records?filter={}&from={from}", self.name, percent_encoded(stored.as_str()));
+            let path = routes::records(&self.name).with("filter", &stored).with("from", &from);
             let mut page: RecordPage = self.client.get_exact_records(&path).await?;
             page.records.iter_mut().for_each(restore_key);
             versions.extend(page.records);
@@ -58,8 +57,8 @@ impl Table {
             return Err(CliError::Refused(format!("{key} has {wanted}; `hivemind kv history {key}` lists its values")));
         };
         let lifetime = former.expires_ms.map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1)));
-        let path = self.path(&stored_key(key)) + &ttl_parameter(lifetime);
-        let written = self.write(Method::PUT, path, content_of(former)?, Some(expected)).await?;
+        let path = self.path(&stored_key(key)).with_ttl(lifetime);
+        let written = self.write(path.put(), content_of(former)?, Some(expected)).await?;
         let lifetime = lifetime.map(|time| format!(" for {}", format_duration(time))).unwrap_or_default();
         printer.result(&written, |written| {
             format!("set {key} to its value of revision {}{lifetime}, revision {}\n", former.revision, written.revision)

@@ -9,13 +9,11 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::{ConsumerBody, ConsumerDetail, Consumers};
-use hivemind_client::{ApiRequest, ServerSentEvent, percent_encoded};
+use hivemind_client::{ServerSentEvent, routes};
 use hivemind_core::regions::StreamName;
 use hivemind_process::process_tree;
-use http::Method;
 
 use self::reader::Reader;
-use super::consumers::consumer_path;
 use super::record_output::print_received;
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::{follow, wait_for_node};
@@ -60,8 +58,7 @@ pub(crate) async fn watch(client: ApiClient, args: &StreamWatchArgs, printer: &P
         return watch_consumer(client, consumer, args, printer).await;
     }
     let from = args.from.as_deref().unwrap_or("new");
-    let filter = args.filter.as_ref().map(|filter| format!("&filter={}", percent_encoded(filter))).unwrap_or_default();
-    let path = format!("/api/v1/streams/{}/records?from={}{filter}", args.stream, percent_encoded(from));
+    let path = routes::records(&args.stream).with("from", from).with_optional("filter", args.filter.as_ref());
     let open = async |after: &mut Option<String>| client.stream(&path, after.as_deref()).await;
     let mut left = args.count;
     let print = |event: &ServerSentEvent| {
@@ -78,7 +75,7 @@ async fn watch_consumer(client: &ApiClient, consumer: &StreamName, args: &Stream
         wait_for_node(client, printer).await;
     }
     let ack_timeout = Duration::from_secs(find_or_create(client, consumer, args, printer).await?.max(1));
-    let (reader, signals) = (Reader::new(client, consumer_path(&args.stream, consumer), ack_timeout, printer)?, StopSignals::all()?);
+    let (reader, signals) = (Reader::new(client, &args.stream, consumer, ack_timeout, printer)?, StopSignals::all()?);
     let work = async {
         match &args.exec {
             Some(command) => worker::run(&reader, (args, command), signals, printer).await,
@@ -97,10 +94,10 @@ async fn watch_consumer(client: &ApiClient, consumer: &StreamName, args: &Stream
 
 /// Creates the consumer if it is missing. Returns its timeout in seconds.
 async fn find_or_create(client: &ApiClient, consumer: &StreamName, args: &StreamWatchArgs, printer: &Printer) -> Result<u64, CliError> {
-    let consumers: Consumers = client.get(&format!("/api/v1/streams/{}/consumers", args.stream)).await?;
+    let consumers: Consumers = client.get(&routes::consumers(&args.stream)).await?;
     let Some(existing) = consumers.consumers.iter().find(|existing| existing.name == consumer.as_str()) else {
         let body = ConsumerBody { filter: args.filter.clone(), from: args.from.clone(), ..ConsumerBody::default() };
-        let request = ApiRequest::new(Method::PUT, consumer_path(&args.stream, consumer)).json(&body);
+        let request = routes::consumer(&args.stream, consumer).put().json(&body);
         return client.write_once(request).await.map(|created: ConsumerDetail| created.consumer.ack_timeout_s);
     };
     if args.filter.as_ref().is_some_and(|filter| *filter != existing.filter) {

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_api::model::{DeliveredRecord, ExtendBody, FetchBody, Fetched};
-use hivemind_core::regions::Settlement;
+use hivemind_client::routes;
+use hivemind_core::regions::{Settlement, StreamName};
 use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -29,8 +30,8 @@ pub(super) struct Reader<'a> {
     printer: &'a Printer,
     /// Distinguishes this reader from others of the same user.
     id: String,
-    /// The path of the consumer.
-    path: String,
+    stream: &'a StreamName,
+    consumer: &'a StreamName,
     ack_timeout: Duration,
     /// The records that this reader has, and has not settled.
     held: RefCell<BTreeSet<u64>>,
@@ -40,9 +41,15 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(client: &'a ApiClient, path: String, ack_timeout: Duration, printer: &'a Printer) -> Result<Self, CliError> {
+    pub(super) fn new(
+        client: &'a ApiClient,
+        stream: &'a StreamName,
+        consumer: &'a StreamName,
+        ack_timeout: Duration,
+        printer: &'a Printer,
+    ) -> Result<Self, CliError> {
         let (id, held, settled) = (format!("{:032x}", random_id()?), RefCell::default(), RefCell::default());
-        Ok(Reader { client, printer, id, path, ack_timeout, held, settled, has_settled: Notify::new() })
+        Ok(Reader { client, printer, id, stream, consumer, ack_timeout, held, settled, has_settled: Notify::new() })
     }
 
     /// Waits for up to `max` records. If this is cancelled, those on their way are delivered again after the timeout.
@@ -50,7 +57,7 @@ impl<'a> Reader<'a> {
         let mut reconnection = Reconnection::new(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY));
         let body = FetchBody { max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() };
         loop {
-            match self.client.post(&format!("{}/fetch?wait={WAIT}", self.path), &body).await {
+            match self.client.post(&routes::fetch(self.stream, self.consumer).with("wait", WAIT), &body).await {
                 Ok(Fetched { mut records, gap }) => {
                     reconnection.connected();
                     self.note_gap(gap);
@@ -110,7 +117,7 @@ impl<'a> Reader<'a> {
         if body.revisions.is_empty() {
             Ok(())
         } else {
-            self.client.post::<ExtendBody>(&format!("{}/extend", self.path), &body).await.map(drop)
+            self.client.post::<ExtendBody>(&routes::extend(self.stream, self.consumer), &body).await.map(drop)
         }
     }
 
@@ -128,7 +135,7 @@ impl<'a> Reader<'a> {
                     }
                 }
             }
-            let answer: Fetched = self.client.post(&format!("{}/fetch", self.path), &body).await?;
+            let answer: Fetched = self.client.post(&routes::fetch(self.stream, self.consumer), &body).await?;
             self.settled.borrow_mut().drain(..count);
             self.note_gap(answer.gap);
         }

@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
 
 use hivemind_api::model::DeliveredRecord;
+use hivemind_client::retry_delay;
 use hivemind_core::regions::Settlement;
 use hivemind_process::process_tree;
 use tokio::io::AsyncWriteExt as _;
@@ -19,8 +20,6 @@ use crate::error::CliError;
 use crate::stop_signals::{self, StopSignals};
 use crate::terminal::printer::Printer;
 
-/// The first and the longest delay before a failed record is delivered again, in milliseconds. It doubles with each attempt.
-const RETRY_DELAYS_MS: (u64, u64) = (1_000, 60_000);
 /// The exit statuses of a shell that cannot run a program.
 const CANNOT_RUN: [i32; 2] = [126, 127];
 
@@ -142,7 +141,7 @@ impl Worker<'_> {
         if self.end.is_some() || stop_signals::has_arrived() {
             return self.reader.settle(record.revision, Some(Settlement::Returned));
         }
-        let retry_after_ms = RETRY_DELAYS_MS.0.saturating_mul(2_u64.saturating_pow(attempt.saturating_sub(1))).min(RETRY_DELAYS_MS.1);
+        let retry_after_ms = retry_delay(*attempt).as_secs() * 1000;
         self.reader.settle(record.revision, Some(Settlement::Failed { retry_after_ms }));
         self.has_failed = true;
         if !self.has_succeeded && status.as_ref().is_ok_and(|status| status.code().is_some_and(|code| CANNOT_RUN.contains(&code))) {

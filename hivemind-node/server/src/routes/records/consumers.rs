@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use hivemind_api::model::{
     ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
+    RetriedRecords,
 };
 use hivemind_api::registry::TABLE;
 use hivemind_client::later::LaterCommand;
@@ -79,6 +80,15 @@ pub(crate) const ROUTES: &[Route] = &[
     .required_json::<ExtendBody>()
     .answers_from_results()
     .handled_by(|request| Box::pin(extend(request))),
+    Operation::write_records::<RetriedRecords>(
+        Method::Post,
+        "/api/v1/streams/{stream}/consumers/{consumer}/retry",
+        "retryRecords",
+        "Give failed records new attempts, and no others",
+    )
+    .path_parameters(&[STREAM, CONSUMER])
+    .optional_json::<RetriedRecords>()
+    .handled_by(|request| Box::pin(retry(request))),
 ];
 
 /// The consumer in the path.
@@ -192,6 +202,17 @@ async fn extend(request: &RequestContext) -> Result<Response, ApiError> {
     let revisions = body.revisions.iter().copied().map(Revision).collect();
     region.change_later(&LaterCommand::Extend { stream, consumer, reader, revisions }).await?;
     request.respond(&view, &body)
+}
+
+async fn retry(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let wanted: Vec<Revision> = request.body::<RetriedRecords>()?.revisions.into_iter().map(Revision).collect();
+    let (stream, consumer) = changeable_consumer(request)?;
+    let region = RegionAccess::new(request);
+    region.require_write(stream.clone()).await?;
+    let call = region.client.retry_failed(stream.as_str(), consumer.as_str(), &wanted);
+    let retried = region.in_time(call, ClientError::OutcomeUnknown).await?;
+    request.respond(&view, &RetriedRecords::new(retried.iter().map(|revision| revision.0)))
 }
 
 async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {

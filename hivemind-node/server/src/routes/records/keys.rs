@@ -8,7 +8,9 @@ use axum::response::Response;
 use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
 use hivemind_client::later::{LaterAnswer, LaterQuery, PROTECTED};
 use hivemind_client::{ClientError, Consistency, Records};
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionCommand, RegionQuery, Revision, StreamName, Subject, SubjectFilter,
+};
 use tokio::time::Instant;
 
 use super::queries::{KeysQuery, TableQuery};
@@ -16,7 +18,9 @@ use super::{KEY_PATTERN, RegionAccess, Waiting, api_error, bad_path, entity_tag,
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
-use crate::parameter::{AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT};
+use crate::parameter::{
+    ACCEPT_RECORD, AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT,
+};
 use crate::query::route_query;
 use crate::record_reads::{bytes_of, key_of};
 use crate::request_context::{RequestContext, weight};
@@ -55,7 +59,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled(&WithQuery(|request, query| Box::pin(delete_keys(request, query)))),
     Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision")
         .path_parameters(&[KEY])
-        .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION])
+        .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION, ACCEPT_RECORD])
         .response(ResponseBody::Content)
         .handled(&WithQuery(|request, query| Box::pin(key(request, query)))),
     Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key")
@@ -69,6 +73,16 @@ pub(crate) const ROUTES: &[Route] = &[
         .parameters(&[REGION, IF_MATCH])
         .answers_from_results()
         .handled(&WithQuery(|request, query| Box::pin(delete_key(request, query)))),
+    Operation::write_records::<Written>(
+        Method::Post,
+        "/api/v1/renew/{*key}",
+        "renewKey",
+        "Give the key with the revision in `If-Match` a new lifetime. It keeps that revision",
+    )
+    .path_parameters(&[KEY])
+    .parameters(&[REGION, IF_MATCH])
+    .answers_from_results()
+    .handled(&WithQuery(|request, query| Box::pin(renew_key(request, query)))),
 ];
 
 async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, ApiError> {
@@ -285,6 +299,17 @@ async fn put_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Respon
     refuse_log(request, &query.table).await?;
     let lifetime_ms = query.lifetime_ms;
     write(request, &query.table, NewRecord { lifetime_ms, ..NewRecord::new(subject(request)?, request.body.clone().into()) }).await
+}
+
+async fn renew_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let subject = subject(request)?;
+    let Some((revision, lifetime_ms)) = request.expected.filter(|revision| *revision != Revision::ANY).zip(query.lifetime_ms) else {
+        let detail = "a renewal needs the parameter `ttl`, and the revision of the key in the header `If-Match`";
+        return Err(ApiError::new(ApiErrorKind::Changed, detail));
+    };
+    RegionAccess::new(request).change(&RegionCommand::Renew { stream: query.table.clone(), subject, revision, lifetime_ms }).await?;
+    request.respond(&view, &Written { revision: revision.0, count: 1 })
 }
 
 async fn delete_key(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {

@@ -1,5 +1,6 @@
 //! Reads and writes the records of a region: keys, streams and consumers.
 
+mod acquiring;
 pub(super) mod consumers;
 pub(super) mod keys;
 pub(super) mod protection;
@@ -26,10 +27,9 @@ use hivemind_client::{
     BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records, RegionClient, WatchCursor, Written,
     idempotency_key,
 };
-use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
-    StreamStatus, Subject, SubjectFilter,
+    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName, StreamStatus,
+    Subject, SubjectFilter,
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -378,32 +378,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
     if error.is_about_lost_records() {
         return ApiError::lost_records(error.to_string());
     }
-    let kind = match &error {
-        ClientError::Refused(refused) => match refused {
-            RegionError::NoSuchStream { .. } | RegionError::NoSuchConsumer { .. } => ApiErrorKind::NotFound,
-            RegionError::StreamExists { .. } | RegionError::Conflict { .. } => ApiErrorKind::Changed,
-            RegionError::OtherKind | RegionError::NotATable { .. } | RegionError::TooMany { .. } => ApiErrorKind::Conflict,
-            RegionError::InvalidSubject { .. } if refused.is_denial() => ApiErrorKind::Forbidden,
-            RegionError::InvalidSubject { .. } => ApiErrorKind::BadRequest,
-            RegionError::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
-            RegionError::TooLarge { .. } | RegionError::InvalidDeletion | RegionError::Empty => ApiErrorKind::BadBody,
-            RegionError::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
-            RegionError::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
-            RegionError::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
-            RegionError::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,
-            RegionError::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => ApiErrorKind::Forbidden,
-        },
-        ClientError::Name(_) | ClientError::Subject(_) => ApiErrorKind::BadRequest,
-        ClientError::Full { .. } | ClientError::NoDiskSpace | ClientError::Unsupported => ApiErrorKind::Conflict,
-        ClientError::Busy => ApiErrorKind::TooMany,
-        ClientError::TooLarge { .. } => ApiErrorKind::TooLarge,
-        ClientError::NoSuchRegion { .. } => ApiErrorKind::NotFound,
-        ClientError::NotReady { .. } | ClientError::Unavailable | ClientError::NotCopied { .. } => ApiErrorKind::NoQuorum,
-        ClientError::QueueFull { .. } | ClientError::QueueUnusable { .. } => ApiErrorKind::Conflict,
-        ClientError::OutcomeUnknown | ClientError::AnswerForgotten => ApiErrorKind::OutcomeUnknown,
-        _ => ApiErrorKind::Unavailable,
-    };
-    let converted = ApiError::new(kind, error.to_string());
+    let converted = ApiError::new(error.kind(), error.to_string());
     match error {
         ClientError::Refused(RegionError::Conflict { subject, found: Revision(0) }) => ApiError {
             revision: Some(0),
@@ -414,6 +389,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
         ClientError::Refused(RegionError::Conflict { subject, found }) => {
             ApiError { revision: Some(found.0), subject: Some(subject.to_string()), ..converted }
         }
+        ClientError::StepFailed { key, .. } => ApiError { subject: Some(key), ..converted },
         ClientError::Unavailable | ClientError::Busy => converted.retry_after(1),
         _ => converted,
     }

@@ -12,11 +12,11 @@ use hivemind_client::{ClientError, NodeSide as _, Revision, StreamName, Subject}
 use hivemind_core::wire::feature::SESSIONS;
 
 use super::queries::{LifetimeQuery, TableQuery};
-use super::{RegionAccess, record_json, retries};
+use super::{RegionAccess, acquiring, api_error, record_json, retries};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::Parameter;
+use crate::parameter::{Parameter, REGION, WAIT};
 use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
@@ -45,6 +45,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "transact",
         "Read, check and write keys at once",
     )
+    .parameters(&[REGION, WAIT])
     .batch_json::<TransactionBody>()
     .answers_from_results()
     .handled(&WithQuery(|request, query| Box::pin(transact(request, query)))),
@@ -194,9 +195,9 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
         .enumerate()
         .map(|(at, step)| step_of(step).map_err(|error| failed(ApiErrorKind::Conflict, at, error.to_string())));
     let transaction = Transaction { table: query.table.clone(), steps: steps.collect::<Result<_, _>>()?, returns_keys: true };
-    let outcome = region.in_time(keys.transact(transaction, region.consistency()), ClientError::OutcomeUnknown).await?;
-    if let Some((at, failure)) = outcome.failures.first() {
-        return Err(failed(ApiErrorKind::Changed, usize::from(*at), failure.to_string()));
+    let outcome = acquiring::transact(&region, &keys, &transaction).await?;
+    if let Some(error) = ClientError::of_outcome(&transaction, &outcome) {
+        return Err(api_error(error));
     }
     let revision = outcome.returned.iter().map(|returned| returned.revision.0).max().unwrap_or(0);
     Ok(json(

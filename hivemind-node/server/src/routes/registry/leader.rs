@@ -6,9 +6,9 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::ClientError;
-use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision};
+use hivemind_core::regions::{NewRecord, Record, RegionCommand, RegionQuery, Revision, SubjectFilter};
 
-use super::{RegistryAccess, SERVICE, delete_entry, holder, lease_key, name, not_written, read_entry, respond, updated_at};
+use super::{RegistryAccess, SERVICE, delete_entry, holder, name, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
@@ -16,7 +16,7 @@ use crate::parameter::{AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION
 use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
-use crate::routes::records::api_error;
+use crate::routes::records::{Waiting, api_error, bad_path};
 
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
 const MIN_LIFETIME: Duration = Duration::from_secs(1);
@@ -30,6 +30,7 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(leader(request))),
     Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
         .path_parameters(&[SERVICE])
+        .parameters(&[REGION, WAIT])
         .entry_json::<LeaseBody>()
         .answers_from_results()
         .handled(&WithQuery(|request, query| Box::pin(lead(request, query)))),
@@ -63,7 +64,7 @@ fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
 
 async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
-    let lease = leases(request)?.record(&lease_key(&service)).await?;
+    let lease = leases(request)?.record(&service.lease_key()).await?;
     let lease = lease.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, format!("no host leads the service {service}")))?;
     Ok(respond(&answer(&lease), lease.revision))
 }
@@ -95,7 +96,7 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
         }
         None => {
             registry.prepare_lease(&service).await?;
-            let token = registry.acquire(&service, &host, lifetime_ms).await?;
+            let token = registry.acquire_when_free(&service, &host, lifetime_ms).await?;
             // The request may be repeated, and the lease of the first attempt may have ended since.
             if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
                 registry.renew(&service, token, lifetime_ms).await?;
@@ -117,11 +118,35 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
 }
 
 impl RegistryAccess<'_> {
+    /// Like [`RegistryAccess::acquire`], again after each change of the lease while the client waits.
+    async fn acquire_when_free(&self, service: &EntryName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
+        let waiting = Waiting::start(self.request, async { true }).await?;
+        let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
+        loop {
+            let refusal = match self.acquire(service, host, lifetime_ms).await {
+                Err(refusal) if refusal.revision.is_some() && !self.request.options.wait.is_zero() => refusal,
+                result => return result,
+            };
+            // The table may have dropped the changes since an old lease, so the wait begins at the present.
+            let query =
+                RegionQuery::Newest { stream: self.table.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
+            let now = self.region.records(&query).await?;
+            let is_same = now.records.first().map(|lease| lease.revision.0) == refusal.revision;
+            let continues = match is_same {
+                true => waiting.until_changed(&self.region, &self.table, &filter, now.through).await,
+                false => waiting.wait_for(self.request, async {}).await.is_some(),
+            };
+            if !continues {
+                return Err(refusal);
+            }
+        }
+    }
+
     /// Writes a lease if there is none. Returns its token.
     async fn acquire(&self, service: &EntryName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
         let body = serde_json::to_vec(&serde_json::json!({ "name": host.as_str() })).expect("a string");
         let record =
-            NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(lease_key(service), body.into()) };
+            NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(service.lease_key(), body.into()) };
         match self.write(vec![record]).await {
             Ok(written) => written.ok_or_else(not_written),
             Err(error) if error.kind == ApiErrorKind::Changed => {
@@ -139,7 +164,7 @@ impl RegistryAccess<'_> {
     }
 
     async fn renew(&self, service: &EntryName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
-        let command = RegionCommand::Renew { stream: self.table.clone(), subject: lease_key(service), revision: token, lifetime_ms };
+        let command = RegionCommand::Renew { stream: self.table.clone(), subject: service.lease_key(), revision: token, lifetime_ms };
         match self.region.change(&command).await {
             Err(error) if matches!(error.kind, ApiErrorKind::Changed | ApiErrorKind::NotFound) => {
                 let detail = format!("the lease {token} of the service {service} has ended; stop the work that needs it");
@@ -157,7 +182,7 @@ async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
     let token = token.ok_or_else(|| {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
     })?;
-    let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(lease_key(&service)) };
+    let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(service.lease_key()) };
     let revision = leases(request)?.write(vec![deletion]).await?.unwrap_or(token);
     Ok(response::json(&Written { revision: revision.0, count: 1 }))
 }

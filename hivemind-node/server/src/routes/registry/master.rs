@@ -6,10 +6,10 @@
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
-use hivemind_core::regions::{NewRecord, ReadStart, Record, RegionQuery, Subject, SubjectFilter};
+use hivemind_core::regions::{NewRecord, ReadStart, Record, RegionQuery, SubjectFilter};
 use hivemind_core::wire::feature::RECORDS_3;
 
-use super::{RegistryAccess, api_error, bad_path, holder, lease_key, none_without_table};
+use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
 use crate::api_error::ApiError;
 use crate::patience;
 
@@ -29,11 +29,6 @@ impl Master {
             Master::Holder(holder) => (entry.without_master(), holder.as_deref() == Some(name)),
         }
     }
-}
-
-/// The key that marks a service. A grant for the lease covers it, and neither lists nor web-hooks select it.
-fn mark_key(service: &EntryName) -> Subject {
-    Subject::new(&format!("{}/used", lease_key(service))).expect("names have only valid characters, and are short enough")
 }
 
 /// Whether a host has stored the field, with any value.
@@ -109,7 +104,7 @@ impl RegistryAccess<'_> {
     }
 
     async fn uses_leases(&self, service: &EntryName) -> Result<bool, ApiError> {
-        if self.newest(&mark_key(service)).await?.is_some() {
+        if self.newest(&service.lease_mark_key()).await?.is_some() {
             return Ok(true);
         }
         // Only voters have the history.
@@ -117,13 +112,13 @@ impl RegistryAccess<'_> {
             return Ok(false);
         }
         // A lease has left no mark if the service had no host then, or if a node of version 0.1.1 has granted it.
-        let filter = SubjectFilter::new(lease_key(service).as_str()).map_err(bad_path)?;
+        let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
         let query = RegionQuery::Records { stream: self.table.clone(), filter, from: ReadStart::Oldest, limit: 1, wait: false };
         Ok(none_without_table(self.region.records(&query).await)?.is_some_and(|history| !history.records.is_empty()))
     }
 
     async fn mark(&self, service: &EntryName) -> Result<(), ApiError> {
-        let key = mark_key(service);
+        let key = service.lease_mark_key();
         if self.newest(&key).await?.is_some() {
             return Ok(());
         }

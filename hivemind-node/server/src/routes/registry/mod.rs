@@ -113,7 +113,7 @@ impl<'a> RegistryAccess<'a> {
 
     /// The host that leads a service.
     async fn leader(&self, service: &EntryName) -> Result<Option<String>, ApiError> {
-        let lease = self.newest(&lease_key(service)).await?;
+        let lease = self.newest(&service.lease_key()).await?;
         Ok(lease.filter(|_| !self.is_stale()).and_then(|lease| holder(&lease)))
     }
 
@@ -313,11 +313,6 @@ fn not_found(path: impl std::fmt::Display) -> ApiError {
 
 fn sent_entry(request: &RequestContext) -> Result<Entry, ApiError> {
     Entry::parse(&request.body).map_err(bad_body)
-}
-
-/// The key of the lease of a service's leader.
-fn lease_key(service: &EntryName) -> Subject {
-    Subject::new(&format!("srv/{service}/leader")).expect("names have only valid characters, and are short enough")
 }
 
 /// The host in the record of a lease.

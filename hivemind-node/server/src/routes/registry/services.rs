@@ -10,8 +10,8 @@ use serde_json::json;
 
 use super::master::has_claim;
 use super::{
-    ENTRY_PATTERN, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, lease_key, name, not_found, read_entry,
-    respond, sent_entry, with_subscriptions, write_entry,
+    ENTRY_PATTERN, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, name, not_found, read_entry, respond,
+    sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
@@ -154,7 +154,7 @@ async fn host(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service, host) = (RegistryAccess::new(request), name(request, 0)?, name(request, 1)?);
     let path = EntryPath::Host { service: service.clone(), host };
     let record = registry.record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
-    let lease = registry.newest(&lease_key(&service)).await?;
+    let lease = registry.newest(&service.lease_key()).await?;
     let master = registry.master(&service, lease.as_deref(), has_claim(&record)).await?;
     let object = answer(&record, &path, &master).ok_or_else(|| not_found(&path))?;
     // `master` can change although the revision stays, so the client gets the host in any case.

@@ -1,0 +1,27 @@
+//! Uses keys, a lock, a stream and a service over HTTP: `client ENDPOINT...`. It reads the file `credential`.
+
+use hivemind_node::Error;
+use hivemind_node::client::{HttpClient, HttpSettings};
+
+#[tokio::main]
+async fn main() -> Result<(), Error> {
+    let endpoints = std::env::args().skip(1).collect();
+    let credential = Some(std::fs::read_to_string("credential")?);
+    let hive = HttpClient::new(&HttpSettings { endpoints, credential, ca_file: None })?.region("global");
+
+    hive.put_json("stock/lamps", &10).await?;
+    let stock = hive.get_json::<u32>("stock/lamps").await?.expect("the key exists");
+    hive.transaction().check("stock/lamps", stock.revision).put_json("stock/lamps", &(stock.value - 1)).commit().await?;
+
+    let lock = hive.lock("import").await?;
+    hive.append("orders", "eu.created", format!("imported under the token {}", lock.token())).await?;
+    lock.release().await?;
+
+    let _registration = hive.register("shipping", "shipping-1", "http://10.0.0.7:8080").await?;
+    let worker = hive.consume("orders", "shipping", async |job| {
+        println!("{} {:?}", job.record.subject, job.record.body);
+        Ok::<(), Error>(())
+    });
+    worker.await?;
+    Ok(())
+}

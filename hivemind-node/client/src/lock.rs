@@ -1,0 +1,213 @@
+//! Locks, and the election of a leader with one.
+
+use std::time::Duration;
+
+use hivemind_api::registry::EntryName;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::lock_table::{Contender, Holder, entry_name};
+use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
+use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient};
+
+/// A contender asks again after this time, because the node at which it waits may be cut off.
+const POLL: Duration = Duration::from_secs(15);
+
+impl RegionClient {
+    /// Waits until this program has the lock with this name in the region. It also waits while the region has no quorum.
+    ///
+    /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders get it in no certain order.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// # async fn make_backup(_fencing_token: u64) {}
+    /// let lock = region.lock("backup").await?;
+    /// tokio::select! {
+    ///     () = make_backup(lock.token()) => {}
+    ///     reason = lock.lost() => eprintln!("the backup was stopped: {reason}"),
+    /// }
+    /// lock.release().await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn lock(&self, name: &str) -> LockRequest {
+        LockRequest { client: self.clone(), name: name.to_owned(), holder: None, ttl: DEFAULT_TTL, wait: Duration::MAX }
+    }
+
+    /// The [name of the program](LockRequest::holder) that has this lock now.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn leader(&self, lock: &str) -> Result<Option<String>, ClientError> {
+        Ok(self.holder_of(&entry_name(lock)?).await?.map(|(holder, _)| holder))
+    }
+
+    /// The name of the embedded node, or else of this machine.
+    fn own_name(&self) -> EntryName {
+        let view = self.node().ok().and_then(|node| node.view());
+        let of_node = view.and_then(|view| Some(view.member(view.node)?.name.to_string()));
+        let name = of_node.or_else(|| std::fs::read_to_string("/proc/sys/kernel/hostname").ok()).unwrap_or_default();
+        EntryName::new(name.trim()).or_else(|_| EntryName::new("unnamed")).expect("a valid name")
+    }
+}
+
+/// The options of a lock. Await it to get the [`Lock`].
+///
+/// If that future is dropped while a request is on its way, the lock can stay taken for its lifetime. [`LockRequest::wait`] avoids that.
+#[derive(Clone, Debug)]
+#[must_use = "the lock is acquired only with `.await`"]
+pub struct LockRequest {
+    client: RegionClient,
+    name: String,
+    holder: Option<String>,
+    ttl: Duration,
+    wait: Duration,
+}
+
+impl LockRequest {
+    /// If this program fails, another one gets the lock after this time. Default: 15 s.
+    pub fn ttl(self, ttl: Duration) -> Self {
+        LockRequest { ttl, ..self }
+    }
+
+    /// Gives up after this time, with [`ClientError::LockHeld`] or the last error. With zero, it makes one attempt. Default: no limit.
+    pub fn wait(self, wait: Duration) -> Self {
+        LockRequest { wait, ..self }
+    }
+
+    /// The name under which others see this program. Default: the name of the embedded node, or else of the machine.
+    pub fn holder(self, name: &str) -> Self {
+        LockRequest { holder: Some(name.to_owned()), ..self }
+    }
+
+    /// Takes part in the election of a leader. Whenever this program gets the lock, it runs `work` with the fencing token. If it loses the
+    /// lock, it drops that future, and waits again. When `work` ends, it releases the lock, and returns the result.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// # async fn schedule_jobs(_fencing_token: u64) {}
+    /// region.lock("scheduler").lead(async |token| schedule_jobs(token).await).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`ClientError`] if it cannot get the lock, for example without the grant.
+    pub async fn lead<F: Future>(self, mut work: impl FnMut(u64) -> F) -> Result<F::Output, ClientError> {
+        let mut has_led = false;
+        loop {
+            let lock = Box::pin(self.acquire(has_led)).await?;
+            has_led = true;
+            let mut work = Box::pin(work(lock.token()));
+            // After a pause, the work can wake before the timer of the loss.
+            let while_held = std::future::poll_fn(|context| match lock.is_held() {
+                true => work.as_mut().poll(context).map(Some),
+                false => None.into(),
+            });
+            let output = tokio::select! {
+                _ = lock.lost() => None,
+                output = while_held => output,
+            };
+            drop(work);
+            // Otherwise it ends after its lifetime.
+            let _ = lock.release().await;
+            if let Some(output) = output {
+                return Ok(output);
+            }
+        }
+    }
+
+    async fn acquire(&self, mut has_answered: bool) -> Result<Lock, ClientError> {
+        check_ttl(self.ttl)?;
+        let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
+        let contender = Contender { client: self.client.clone(), name: entry_name(&self.name)?, holder, ttl: self.ttl };
+        let start = Instant::now();
+        let remaining = || self.wait.saturating_sub(start.elapsed());
+        loop {
+            match attempt(&contender, remaining).await {
+                Ok(Some(lock)) => return Ok(lock),
+                Ok(None) => {}
+                Err(error) if self.client.outlasts(&error, has_answered) && !remaining().is_zero() => sleep(RETRY_DELAY).await,
+                Err(error) => return Err(error),
+            }
+            has_answered = true;
+        }
+    }
+}
+
+/// Gets the lock, or waits until another attempt is useful.
+async fn attempt(contender: &Contender, remaining: impl Fn() -> Duration) -> Result<Option<Lock>, ClientError> {
+    let asked_at = now();
+    if let Some(token) = contender.try_acquire().await? {
+        let renewals = Renewals::start(Holder { contender: contender.clone(), token }, contender.ttl, asked_at).await?;
+        return Ok(Some(Lock { token: token.0, renewals }));
+    }
+    let other = match contender.client.holder_of(&contender.name).await {
+        // The node has just answered, so its address is right.
+        Err(ClientError::Unreachable { .. }) => return Err(ClientError::Unavailable),
+        other => other?,
+    };
+    let Some((holder, known)) = other else { return Ok(None) };
+    if remaining().is_zero() {
+        return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
+    }
+    // The next attempt reports an error that lasts.
+    if let Ok(Err(_)) = timeout(remaining().min(POLL), contender.changed_after(known)).await {
+        sleep(RETRY_DELAY).await;
+    }
+    Ok(None)
+}
+
+impl IntoFuture for LockRequest {
+    type Output = Result<Lock, ClientError>;
+    type IntoFuture = BoxFuture<'static, Self::Output>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move { self.acquire(false).await })
+    }
+}
+
+/// A lock that this program has. A task renews it, and releases it when this is dropped.
+///
+/// The lock counts as lost when three quarters of its lifetime have passed since the last confirmed renewal was *sent*. The clock of this
+/// machine decides that, so it needs no answer from the cluster.
+///
+/// A program can be paused right after it has checked the lock, and continue when another one has it. **Only fencing protects then**: give
+/// [the token](Lock::token) to the storage, and let that refuse all tokens below the highest one that it has seen.
+#[derive(Debug)]
+#[must_use = "dropping it releases the lock"]
+pub struct Lock {
+    token: u64,
+    renewals: Renewals,
+}
+
+impl Lock {
+    /// The fencing token. Each later holder of this lock has a higher one.
+    pub fn token(&self) -> u64 {
+        self.token
+    }
+
+    /// Whether it is not lost. A lost lock never returns.
+    pub fn is_held(&self) -> bool {
+        self.renewals.loss().is_none()
+    }
+
+    /// Waits until it is lost. Cancel safe.
+    pub async fn lost(&self) -> Lost {
+        self.renewals.lost().await
+    }
+
+    /// The time until the lock ends without a further renewal. After [`Lost::NotRenewed`], the work must stop within it.
+    pub fn remaining(&self) -> Duration {
+        self.renewals.remaining()
+    }
+
+    /// Releases the lock, and waits for that. Use it before the program ends.
+    ///
+    /// # Errors
+    /// [`ClientError`]. The lock then ends after its lifetime.
+    pub async fn release(self) -> Result<(), ClientError> {
+        self.renewals.end().await
+    }
+}

@@ -1,0 +1,234 @@
+//! Registers instances of services, and finds them.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use hivemind_api::PREFER_COMPLETE;
+use hivemind_api::model::{ApiErrorKind, ListedInstance, ServicePage};
+use hivemind_api::registry::{Entry, EntryPath};
+use hivemind_sections::catalog::names;
+use hivemind_sections::{Section as _, ServiceInstances, ServiceSection};
+use hivemind_types::wire::region::RegionName;
+use http::{HeaderName, HeaderValue};
+use serde_json::json;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+
+use crate::lock_table::{entry_name, registry};
+use crate::renewals::DEFAULT_TTL;
+use crate::{ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, RegionCommand, Revision, milliseconds, routes};
+
+/// An instance of a service that clients should use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Instance {
+    /// Where it listens.
+    pub address: SocketAddr,
+    /// Its share of requests, relative to the other instances.
+    pub weight: u16,
+    /// Its tags, as they were written.
+    pub tags: Vec<String>,
+    /// Any names and values.
+    pub meta: BTreeMap<String, String>,
+    /// The site of its host.
+    pub site: Option<String>,
+}
+
+impl RegionClient {
+    /// Registers an instance of a service for as long as the result lives. If the program fails, the instance disappears after 15 s.
+    ///
+    /// The endpoint is a URL, or an address with a port. Services are in no region, and this needs the grant `write global/registry`.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// let registration = region.register("shop", "shop-1", "http://10.0.0.7:8080").await?;
+    /// // … serve requests …
+    /// registration.end().await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn register(&self, service: &str, instance: &str, endpoint: &str) -> Result<Registration, ClientError> {
+        let entry = OwnEntry {
+            client: RegionClient { region: RegionName::GLOBAL.into(), ..self.clone() },
+            path: EntryPath::Host { service: entry_name(service)?, host: entry_name(instance)? },
+            json: json!({ "name": instance, "endpoints": { "main": endpoint } }).to_string(),
+        };
+        let revision = Box::pin(entry.put()).await?;
+        let (errors, error) = watch::channel(None);
+        let (stop, stopped) = oneshot::channel();
+        // Not supervised: without it, the entry ends after its lifetime.
+        let task = tokio::spawn(entry.keep(revision, errors, stopped));
+        Ok(Registration { error, stop, task })
+    }
+
+    /// The instances of a service that DNS would return, sorted by address. This needs no quorum.
+    ///
+    /// An embedded node needs a role that reads services, such as `Services`. Over HTTP, a credential needs the right `read`.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// for instance in region.instances("shop").await? {
+    ///     println!("{}", instance.address);
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`ClientError`], also if the node does not know all hosts.
+    pub async fn instances(&self, service: &str) -> Result<Vec<Instance>, ClientError> {
+        let mut instances = match self.http() {
+            Some(http) => Box::pin(instances_over_http(http, &names::label(service))).await?,
+            None => self.instances_in_view(service)?,
+        };
+        instances.sort_by_key(|instance| instance.address);
+        Ok(instances)
+    }
+
+    fn instances_in_view(&self, service: &str) -> Result<Vec<Instance>, ClientError> {
+        let view = self.node()?.view().filter(|_| self.access.is_running()).ok_or_else(incomplete)?;
+        let own = view.member(view.node).ok_or_else(incomplete)?;
+        if !own.roles.iter().any(|role| role.subscribes.contains(&ServiceSection::kind())) {
+            return Err(ClientError::invalid("this node does not receive the services of other hosts; start it with the role `Services`"));
+        }
+        if view.condition.incomplete {
+            return Err(incomplete());
+        }
+        let all = ServiceInstances::new(&view);
+        let served = all.served_among(service, |_| true).into_iter().cloned();
+        Ok(served
+            .map(|one| Instance { address: one.address, weight: one.weight, tags: one.all_tags, meta: one.meta, site: one.site })
+            .collect())
+    }
+}
+
+fn incomplete() -> ClientError {
+    let detail = "the node does not have the services of all hosts now; try again, or ask a node with the role `observer`";
+    ClientError::rejected(ApiErrorKind::Unavailable, detail.to_owned())
+}
+
+async fn instances_over_http(http: &HttpClient, label: &str) -> Result<Vec<Instance>, ClientError> {
+    // The list is sorted by a text that begins like this.
+    let start = format!("{label}/");
+    let mut next = Some(start.clone());
+    let mut instances = Vec::new();
+    while let Some(after) = next.filter(|after| after.starts_with(&start)) {
+        let request = routes::services().with("after", after).get();
+        let request = request.header(HeaderName::from_static(PREFER_COMPLETE.0), HeaderValue::from_static(PREFER_COMPLETE.1));
+        let page: ServicePage<ListedInstance> = http.call(&request).await?;
+        if !page.complete {
+            return Err(incomplete());
+        }
+        instances.extend(page.services.iter().filter(|listed| listed.detail.instance.name == label).filter_map(served));
+        next = page.next;
+    }
+    Ok(instances)
+}
+
+fn served(listed: &ListedInstance) -> Option<Instance> {
+    let instance = &listed.detail.instance;
+    let identity = listed.detail.identity.as_ref();
+    Some(Instance {
+        address: instance.address.filter(|_| instance.served && instance.port != 0)?,
+        weight: instance.weight,
+        tags: identity.map_or(&instance.tags, |identity| &identity.all_tags).clone(),
+        meta: identity.map(|identity| identity.meta.clone()).unwrap_or_default(),
+        site: listed.site.clone(),
+    })
+}
+
+/// A registered instance. A task renews it, registers it again after an outage, and removes it when this is dropped.
+#[derive(Debug)]
+#[must_use = "dropping it removes the instance"]
+pub struct Registration {
+    error: watch::Receiver<Option<ClientError>>,
+    stop: oneshot::Sender<()>,
+    task: JoinHandle<Result<(), ClientError>>,
+}
+
+impl Registration {
+    /// Why the last renewal has failed. The task continues to try.
+    pub fn error(&self) -> Option<ClientError> {
+        self.error.borrow().clone()
+    }
+
+    /// Removes the instance, and waits for that.
+    ///
+    /// # Errors
+    /// [`ClientError`]. The instance then disappears after its lifetime.
+    pub async fn end(self) -> Result<(), ClientError> {
+        drop(self.stop);
+        self.task.await.unwrap_or(Err(ClientError::OutcomeUnknown))
+    }
+}
+
+struct OwnEntry {
+    client: RegionClient,
+    path: EntryPath,
+    json: String,
+}
+
+impl OwnEntry {
+    async fn keep(
+        self,
+        mut revision: Revision,
+        errors: watch::Sender<Option<ClientError>>,
+        mut stopped: oneshot::Receiver<()>,
+    ) -> Result<(), ClientError> {
+        loop {
+            let pause = if errors.borrow().as_ref().is_some_and(ClientError::is_temporary) { RETRY_DELAY } else { DEFAULT_TTL / 3 };
+            tokio::select! {
+                _ = &mut stopped => break,
+                () = sleep(pause) => {}
+            }
+            // It is not cancelled, because it could then overtake the deletion.
+            let renewed = self.put().await;
+            revision = *renewed.as_ref().unwrap_or(&revision);
+            errors.send_replace(renewed.err());
+        }
+        let deletion = NewRecord { expected: Some(revision), ..NewRecord::deletion(self.path.subject()) };
+        match self.client.write(&registry(), vec![deletion]).await {
+            // It has expired, or a successor has replaced it.
+            Err(error) if error.kind() == ApiErrorKind::Changed => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    /// Writes or renews the entry. Returns its revision.
+    async fn put(&self) -> Result<Revision, ClientError> {
+        let Some(http) = self.client.http() else { return self.put_through_node().await };
+        let request = routes::registry_entry(&self.path).with_ttl(DEFAULT_TTL).put().content("application/json", self.json.clone().into());
+        let response = http.send_until_decided(&request).await?;
+        let revision = response.headers.get(http::header::ETAG).and_then(|tag| tag.to_str().ok()?.trim_matches('"').parse().ok());
+        revision.map(Revision).ok_or(ClientError::OutcomeUnknown)
+    }
+
+    async fn put_through_node(&self) -> Result<Revision, ClientError> {
+        let view = self.client.node()?.view().ok_or(ClientError::Unavailable)?;
+        let own = &view.member(view.node).ok_or(ClientError::Unavailable)?.name;
+        let entry = Entry::parse(self.json.as_bytes()).map_err(ClientError::invalid)?;
+        entry.check(&self.path, Some(own)).map_err(|error| ClientError::rejected(ApiErrorKind::BadBody, error.to_string()))?;
+        let record = NewRecord::new(self.path.subject(), entry.into_body(Some(own)));
+        let lifetime_ms = milliseconds(DEFAULT_TTL);
+
+        let former = self.client.read_registry(record.subject.as_str(), 1).await?.records.pop();
+        let owner = former.as_deref().and_then(Entry::of).filter(Entry::is_local).and_then(|former| former.member());
+        if let Some(owner) = owner.filter(|owner| owner != own) {
+            let detail = format!("/{} belongs to the machine {owner}; choose another name, or delete it first", self.path);
+            return Err(ClientError::rejected(ApiErrorKind::Conflict, detail));
+        }
+        let revision = former.as_ref().map_or(Revision(0), |former| former.revision);
+        // A renewal notifies no reader.
+        if former.is_some_and(|former| former.body == record.body && former.expires.is_some()) {
+            let renew = RegionCommand::Renew { stream: registry(), subject: record.subject, revision, lifetime_ms };
+            return self.client.change(&renew).await.map(|_| revision);
+        }
+        self.client.write_to_registry(NewRecord { expected: Some(revision), lifetime_ms: Some(lifetime_ms), ..record }).await
+    }
+}

@@ -1,0 +1,119 @@
+//! Makes a [`StateMachine`] the data of a Raft group.
+
+use bytes::Bytes;
+use hivemind_core::groups::{Access, InstalledGroup, ReplicatedData, SnapshotError};
+use hivemind_core::ids::GroupId;
+use hivemind_core::message::GroupOutcome;
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::access::Right;
+use hivemind_core::wire::region::RegionName;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::StateMachine;
+
+pub(super) const MAX_QUERY_BYTES: usize = 32 << 10;
+/// Voters remember this much of the result of a command.
+const MAX_RESULT_BYTES: usize = 4 << 10;
+const MAX_ANSWER_BYTES: usize = (1 << 20) + 16;
+/// The stream that a grant must cover. Its region is the name of the state machine.
+const GRANTED_STREAM: &str = "state";
+
+/// The id is part of stored data. Lower ones are for groups with a fixed id, and higher ones for regions.
+pub(super) fn group_of(name: &str) -> GroupId {
+    GroupId(0x8000 | (crc32fast::hash(name.as_bytes()) & 0x7fff))
+}
+
+/// A state machine for a node that has not started yet.
+pub(crate) struct Installation {
+    name: &'static str,
+    group: InstalledGroup,
+}
+
+impl Installation {
+    pub(crate) fn new<M: StateMachine>(initial: M) -> Self {
+        Installation { name: M::NAME, group: InstalledGroup::new(group_of(M::NAME), Replica(initial)).named(M::NAME) }
+    }
+
+    /// The groups, or the name that cannot be used.
+    pub(crate) fn into_groups(all: Vec<Installation>) -> Result<Vec<InstalledGroup>, &'static str> {
+        for (place, Installation { name, .. }) in all.iter().enumerate() {
+            let is_valid = RegionName::new(name).is_ok_and(|name| !name.is_global());
+            if !is_valid || all[..place].iter().any(|earlier| group_of(earlier.name) == group_of(name)) {
+                return Err(name);
+            }
+        }
+        Ok(all.into_iter().map(|installation| installation.group).collect())
+    }
+}
+
+/// The result of a command or query, as the node that has sent it gets it.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Reply<T> {
+    Output(T),
+    Error(String),
+}
+
+impl<T: Serialize + DeserializeOwned> Reply<T> {
+    fn encode(&self, limit: usize) -> Vec<u8> {
+        let error = match serde_json::to_vec(self) {
+            Ok(json) if json.len() <= limit => return json,
+            Ok(json) => format!("the result has {} bytes, and the limit is {limit}", json.len()),
+            Err(error) => format!("the result has no form in JSON: {error}"),
+        };
+        serde_json::to_vec(&Reply::<()>::Error(error)).expect("a text has a form in JSON")
+    }
+
+    pub(super) fn parse(json: &[u8]) -> Result<T, String> {
+        match serde_json::from_slice(json) {
+            Ok(Reply::Output(output)) => Ok(output),
+            Ok(Reply::Error(error)) => Err(error),
+            Err(error) => Err(format!("this program cannot parse the result: {error}")),
+        }
+    }
+}
+
+#[derive(Clone)]
+struct Replica<M>(M);
+
+impl<M: StateMachine> ReplicatedData for Replica<M> {
+    const KIND: &'static str = "the state machine";
+
+    type Query = Bytes;
+    type Topic = ();
+    type EncodeProgress = ();
+
+    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        access.check(Right::Write, GRANTED_STREAM).map_err(|error| GroupOutcome::Denied { result: error.to_string().into() })?;
+        // That is how a leader asks whose disk is almost full.
+        if max_bytes == 0 {
+            return Err(GroupOutcome::NoDiskSpace);
+        }
+        serde_json::from_slice::<M::Command>(command).map(drop).map_err(|_| GroupOutcome::Invalid)
+    }
+
+    fn apply(&mut self, command: &[u8], _time: Timestamp) -> Vec<u8> {
+        // Skipping it would give this voter another state than the others. The panic stops only this group, and is a problem.
+        let command = serde_json::from_slice(command).expect("this version of the program must know each command that the leader knows");
+        Reply::Output(self.0.apply(command)).encode(MAX_RESULT_BYTES)
+    }
+
+    fn answer(&self, query: &mut Bytes, _may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
+        let reply = match (access.check(Right::Read, GRANTED_STREAM), serde_json::from_slice(query)) {
+            (Err(denial), _) => Reply::Error(denial.to_string()),
+            (_, Err(error)) => Reply::Error(format!("a voter cannot parse the query: {error}")),
+            (Ok(()), Ok(query)) => Reply::Output(self.0.query(query)),
+        };
+        Some(reply.encode(MAX_ANSWER_BYTES))
+    }
+
+    fn encode_part(&self, _progress: &mut (), _budget: usize, bytes: &mut Vec<u8>) -> bool {
+        bytes.extend(self.0.snapshot());
+        true
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
+        // The checksum was right, so another version of the program has written it. It must not count as damaged, and be replaced.
+        M::restore(bytes).map(Replica).ok_or(SnapshotError::Version { found: Some(u8::MAX), expected: 0 })
+    }
+}

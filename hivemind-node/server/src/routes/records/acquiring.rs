@@ -1,0 +1,68 @@
+//! Runs a transaction again while another session holds a key that it acquires.
+
+use std::time::Duration;
+
+use hivemind_client::later::{Condition, EntryQuery, Failure, Outcome, Step, Transaction, Value};
+use hivemind_client::{ClientError, KeyClient, Revision, SubjectFilter};
+use tokio::time::sleep;
+
+use super::{RegionAccess, Waiting, bad_path};
+use crate::api_error::ApiError;
+
+/// The end of a lock delay changes no key, so it wakes no reader.
+const DELAY_POLL: Duration = Duration::from_millis(500);
+
+/// The outcome of the last attempt. Without the parameter `wait`, that is the first one.
+pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, transaction: &Transaction) -> Result<Outcome, ApiError> {
+    let run = |transaction| region.in_time(keys.transact(transaction, region.consistency()), ClientError::OutcomeUnknown);
+    let waiting = Waiting::start(region.request, async { true }).await?;
+    let mut outcome = run(transaction.clone()).await?;
+    while !region.request.options.wait.is_zero()
+        && let Some(key) = taken_key(transaction, &outcome)
+    {
+        // An earlier request with this `Idempotency-Key` may have made further attempts.
+        let continues = region.client.was_repeated() || Box::pin(until_free(region, keys, &waiting, transaction, key)).await?;
+        if !continues && region.client.retry().is_none() {
+            break;
+        }
+        let next = run(if continues { transaction.clone() } else { last_attempt(transaction, key) }).await?;
+        // The failure of a last attempt means nothing to the client.
+        let may_be_last = !continues || region.client.was_repeated();
+        if may_be_last && matches!(next.failures[..], [(0, Failure::Missing | Failure::Revision(_))]) {
+            break;
+        }
+        outcome = next;
+    }
+    Ok(outcome)
+}
+
+/// The key for which a transaction can wait: its first failure is that it cannot acquire it yet.
+fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<&'a str> {
+    let (place, failure) = outcome.failures.first()?;
+    let (key, step) = transaction.steps.get(usize::from(*place))?;
+    matches!((step, failure), (Step::Acquire(..), Failure::Holder(_) | Failure::Delayed)).then_some(key)
+}
+
+/// A transaction that always fails. It takes the place of the next attempt, so that no other request with the same `Idempotency-Key` can
+/// succeed after this one has said that nothing was changed.
+fn last_attempt(transaction: &Transaction, key: &str) -> Transaction {
+    let never = Step::Set(Value::default(), Some(Condition::Revision(Revision(Revision::ANY.0 - 1))));
+    Transaction { table: transaction.table.clone(), steps: vec![(key.to_owned(), never)], returns_keys: false }
+}
+
+/// Waits until another attempt is useful. Returns `false` if the time is over.
+async fn until_free(
+    region: &RegionAccess<'_>,
+    keys: &KeyClient<'_>,
+    waiting: &Waiting,
+    transaction: &Transaction,
+    key: &str,
+) -> Result<bool, ApiError> {
+    let query =
+        EntryQuery { table: transaction.table.clone(), text: key.to_owned(), is_prefix: false, with_values: false, after: None, at: None };
+    let found = region.in_time(keys.entries(query, region.consistency()), ClientError::Unavailable).await?;
+    if found.entries.iter().all(|entry| entry.attributes.holder.is_none()) {
+        return Ok(waiting.wait_for(region.request, sleep(DELAY_POLL)).await.is_some());
+    }
+    Ok(waiting.until_changed(region, &transaction.table, &SubjectFilter::new(key).map_err(bad_path)?, found.through).await)
+}

@@ -1,0 +1,98 @@
+"""Carries out the calls of the stories with the Python package. `drivers.py` describes its input and output."""
+
+import functools
+import json
+import queue
+import sys
+import threading
+
+from hivemind_client import Client, Error, LockLost
+
+OUTPUT = threading.Lock()
+
+
+@functools.cache
+def client_with(credential):
+    return Client(sys.argv[1:], credential=credential)
+
+
+def shown(record):
+    return record and {"subject": record.subject, "value": None if record.deleted else record.value.hex(), "revision": record.revision}
+
+
+class Conversation:
+    def __init__(self, line):
+        self.line = line
+        self.client = client_with(line["credential"])
+        self.replies = queue.Queue()
+        threading.Thread(target=self.run, daemon=True).start()
+
+    def run(self):
+        [(name, arguments)] = self.line["call"].items()
+        try:
+            self.say(value=getattr(self, name)(*arguments))
+        except Error as error:
+            self.say(error=[error.kind, error.may_have_changed, str(error)])
+
+    def say(self, **fields):
+        with OUTPUT:
+            print(json.dumps({"id": self.line["id"], **fields}), flush=True)
+
+    def ask(self, value):
+        self.say(value=value)
+        return self.replies.get()
+
+    def put(self, key, value):
+        return self.client.put(key, bytes.fromhex(value))
+
+    def get(self, key):
+        return shown(self.client.get(key))
+
+    def delete(self, key):
+        return self.client.delete(key)
+
+    def list(self, prefix):
+        return [shown(record) for record in self.client.list(prefix)]
+
+    def watch(self, prefix):
+        for record in self.client.watch(prefix):
+            self.say(value=shown(record))
+
+    def transaction(self, checks, puts):
+        steps = self.client.transaction()
+        for key, revision in sorted(checks.items()):
+            steps.check(key, revision)
+        for key, value in sorted(puts.items()):
+            steps.put(key, bytes.fromhex(value))
+        return [shown(record) for record in steps.commit()]
+
+    def append(self, stream, subject, value):
+        return self.client.append(stream, subject, bytes.fromhex(value))
+
+    def consume(self, stream, consumer):
+        def work(record):
+            if not self.ask([shown(record), record.attempt]):
+                raise ValueError("the story says so")
+
+        self.client.consume(stream, consumer, work)
+
+    def lock(self, name, ttl, wait):
+        try:
+            with self.client.lock(name, ttl=ttl, wait=wait) as lock:
+                if self.ask(lock.token):
+                    lock.wait_until_lost()
+        except LockLost:
+            return False
+        return True
+
+    def register(self, service, instance, endpoint):
+        with self.client.register(service, instance, endpoint):
+            self.ask(None)
+
+
+conversations = {}
+for line in map(json.loads, sys.stdin):
+    if "call" in line:
+        conversations[line["id"]] = Conversation(line)
+    else:
+        conversations[line["id"]].replies.put(line["reply"])

@@ -1,0 +1,136 @@
+//! Carries out the calls of the stories with the Rust client. `drivers.py` describes its input and output.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use data_encoding::HEXLOWER;
+use hivemind_node::client::{ClientError, HttpClient, HttpSettings, Job, Record, RegionClient, Revision};
+use hivemind_node::{Error, Node};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, BufReader, stdin};
+use tokio::sync::mpsc;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Call {
+    Put(String, String),
+    Get([String; 1]),
+    Delete([String; 1]),
+    List([String; 1]),
+    Watch([String; 1]),
+    Transaction(BTreeMap<String, u64>, BTreeMap<String, String>),
+    Append(String, String, String),
+    Consume(String, String),
+    Lock(String, u64, u64),
+    Register(String, String, String),
+}
+
+#[derive(Deserialize)]
+struct Line {
+    id: u64,
+    call: Option<Call>,
+    credential: Option<String>,
+    #[serde(default)]
+    reply: bool,
+}
+
+struct Conversation {
+    id: u64,
+    replies: tokio::sync::Mutex<mpsc::UnboundedReceiver<bool>>,
+}
+
+impl Conversation {
+    fn say(&self, value: &Value) {
+        println!("{}", json!({ "id": self.id, "value": value }));
+    }
+
+    async fn ask(&self, value: Value) -> bool {
+        self.say(&value);
+        self.replies.lock().await.recv().await.unwrap()
+    }
+}
+
+fn bytes(hex: &str) -> Vec<u8> {
+    HEXLOWER.decode(hex.as_bytes()).unwrap()
+}
+
+fn shown(record: &Arc<Record>) -> Value {
+    let value = (!record.is_deletion).then(|| HEXLOWER.encode(&record.body));
+    json!({ "subject": record.subject, "value": value, "revision": record.revision })
+}
+
+async fn run(client: RegionClient, call: Call, story: &Conversation) -> Result<Value, ClientError> {
+    Ok(match call {
+        Call::Put(key, value) => json!(client.put(&key, bytes(&value)).await?),
+        Call::Get([key]) => json!(client.get(&key).await?.as_ref().map(shown)),
+        Call::Delete([key]) => json!(client.delete(&key).await?),
+        Call::List([prefix]) => client.list(&prefix).await?.iter().map(shown).collect(),
+        Call::Watch([prefix]) => {
+            let mut watcher = client.watch_keys(&prefix);
+            loop {
+                watcher.next().await?.records.iter().for_each(|record| story.say(&shown(record)));
+            }
+        }
+        Call::Transaction(checks, puts) => {
+            let checked = checks.iter().fold(client.transaction(), |steps, (key, revision)| steps.check(key, Revision(*revision)));
+            puts.iter().fold(checked, |steps, (key, value)| steps.put(key, bytes(value))).commit().await?.iter().map(shown).collect()
+        }
+        Call::Append(stream, subject, value) => json!(client.append(&stream, &subject, bytes(&value)).await?),
+        Call::Consume(stream, consumer) => {
+            let work = async |job: Job| story.ask(json!([shown(&job.record), job.attempt])).await.then_some(()).ok_or("the story says so");
+            match client.consume(&stream, &consumer, work).await? {}
+        }
+        Call::Lock(name, ttl, wait) => {
+            let lock = client.lock(&name).ttl(Duration::from_secs(ttl)).wait(Duration::from_secs(wait)).await?;
+            if story.ask(json!(lock.token())).await {
+                lock.lost().await;
+            }
+            let is_held = lock.is_held();
+            lock.release().await.ok();
+            json!(is_held)
+        }
+        Call::Register(service, instance, endpoint) => {
+            let registration = client.register(&service, &instance, &endpoint).await?;
+            story.ask(Value::Null).await;
+            json!(registration.end().await?)
+        }
+    })
+}
+
+#[tokio::main]
+async fn main() -> Result<(), Error> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let node;
+    let client = if arguments[0] == "embedded" {
+        node = Node::join("embedded", &arguments[1]).token_file(&arguments[2]).listen("127.0.0.1:0".parse()?).start().await?;
+        node.joined().await?;
+        node.region("global")
+    } else {
+        HttpClient::new(&HttpSettings { endpoints: arguments, ..HttpSettings::default() })?.region("global")
+    };
+    let mut conversations = BTreeMap::<u64, mpsc::UnboundedSender<bool>>::new();
+    let mut lines = BufReader::new(stdin()).lines();
+    while let Some(line) = lines.next_line().await? {
+        let Line { id, call, credential, reply } = serde_json::from_str(&line)?;
+        let Some((call, credential)) = call.zip(credential) else {
+            conversations[&id].send(reply)?;
+            continue;
+        };
+        let (sender, replies) = mpsc::unbounded_channel();
+        conversations.insert(id, sender);
+        let client = client.clone().with_credential(&credential);
+        tokio::spawn(async move {
+            let story = Conversation { id, replies: replies.into() };
+            match run(client, call, &story).await {
+                Ok(value) => story.say(&value),
+                Err(error) => {
+                    println!("{}", json!({ "id": id, "error": [error.kind().name(), error.may_have_changed(), error.to_string()] }))
+                }
+            }
+        });
+    }
+    Ok(())
+}

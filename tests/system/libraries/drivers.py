@@ -1,0 +1,109 @@
+"""Three daemons, and a process for each client, so that a story can pause any of them.
+
+A driver reads and writes lines of JSON. `{"id", "call", "credential"}` begins a conversation, and `{"id", "reply"}` continues it.
+It answers with `{"id", "value"}`, or with `{"id", "error": [kind, may have changed, text]}`. Values of records are hexadecimal.
+"""
+
+import contextlib
+import itertools
+import json
+import queue
+import signal
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+from clusters import PROGRAMS, Cluster, until
+
+TIMEOUT = 120
+
+
+class Failure(Exception):
+    def __init__(self, kind, may_have_changed, text):
+        super().__init__(kind, text)
+        self.kind = kind
+        self.may_have_changed = may_have_changed
+
+
+class Conversation:
+    def __init__(self, driver, number):
+        self.driver = driver
+        self.number = number
+        self.lines = queue.Queue()
+
+    def next(self):
+        line = self.lines.get(timeout=TIMEOUT)
+        if "error" in line:
+            raise Failure(*line["error"])
+        return line["value"]
+
+    def reply(self, reply):
+        self.driver.send(id=self.number, reply=reply)
+        return self
+
+
+class Driver:
+    def __init__(self, site, name, *command):
+        self.name = name
+        self.credential = site.credential
+        self.process = site.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        site.callback(self.process.kill)
+        self.conversations = {}
+        self.numbers = itertools.count()
+        self.input = threading.Lock()
+        threading.Thread(target=self.read, daemon=True).start()
+
+    def read(self):
+        with contextlib.suppress(ValueError):
+            for line in map(json.loads, self.process.stdout):
+                self.conversations[line["id"]].lines.put(line)
+
+    def send(self, **line):
+        with self.input:
+            print(json.dumps(line, default=bytes.hex), file=self.process.stdin, flush=True)
+
+    def begin(self, name, *arguments, credential=None):
+        conversation = Conversation(self, next(self.numbers))
+        self.conversations[conversation.number] = conversation
+        self.send(id=conversation.number, call={name: arguments}, credential=credential or self.credential)
+        return conversation
+
+    def __call__(self, name, *arguments, **options):
+        return self.begin(name, *arguments, **options).next()
+
+    def works(self, **options):
+        with contextlib.suppress(Failure):
+            return self("put", "probe", b"", **options)
+
+
+@contextlib.contextmanager
+def paused(*processes):
+    for process in processes:
+        process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for process in processes:
+            process.send_signal(signal.SIGCONT)
+
+
+class Site(Cluster):
+    def __init__(self):
+        super().__init__("hivemind")
+        self.tool = self.nodes[0].hivemind
+        self.endpoints = [f"http://127.0.0.1:{node.http_port}" for node in self.nodes]
+
+    def start_drivers(self):
+        self.credential = self.tool("credential", "create", "stories", "--grant", "write global/*")
+        (self.folder / "token").write_text(self.tool("token", "create"))
+        rust = PROGRAMS / "examples/story_driver"
+        self.drivers = [
+            Driver(self, "embedded", rust, "embedded", self.folder / "embedded", self.folder / "token"),
+            Driver(self, "http", rust, *self.endpoints),
+            Driver(self, "python", sys.executable, Path(__file__).with_name("driver.py"), *self.endpoints),
+        ]
+
+    def until_healthy(self):
+        for node in self.nodes:
+            until(lambda node=node: node.hivemind("kv", "set", "probe", "1"))
