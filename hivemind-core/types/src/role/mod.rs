@@ -7,6 +7,7 @@ mod apply;
 mod descriptor;
 mod installed_role;
 mod installed_roles;
+mod setting_text;
 mod settings;
 
 use std::any::Any;

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
+use super::setting_text::{list_entries, unquoted};
 use crate::{duration_text, size_text};
 
 /// A setting of a role.
@@ -74,20 +75,21 @@ impl<const N: usize> From<[&str; N]> for SettingValue {
 }
 
 impl SettingValue {
-    /// Parses a value from a command line, where strings have no quotes and lists no brackets: `192.0.2.1,192.0.2.2`. `default` tells
-    /// the type.
+    /// Parses a value from a command line. Strings need no quotes there, and lists no brackets: `192.0.2.1,192.0.2.2`. The spelling of a
+    /// settings file works too. `default` tells the type.
     pub fn parse(text: &str, default: Option<&SettingValue>) -> Self {
+        let single = unquoted(text);
         let parsed = match default {
-            Some(SettingValue::Boolean(_)) => text.parse().ok().map(SettingValue::Boolean),
-            Some(SettingValue::Integer(_)) => text.parse().ok().map(SettingValue::Integer),
-            Some(SettingValue::List(_)) => {
-                let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
-                Some(SettingValue::List(parts.map(SettingValue::from).collect()))
-            }
+            Some(SettingValue::Boolean(_)) => single.to_ascii_lowercase().parse().ok().map(SettingValue::Boolean),
+            Some(SettingValue::Integer(_)) => single.parse().ok().map(SettingValue::Integer),
+            Some(SettingValue::List(_)) => Some(match list_entries(text) {
+                Some(entries) => SettingValue::List(entries.into_iter().map(SettingValue::from).collect()),
+                None => SettingValue::Unsupported("a text that lacks a bracket, a quote or a comma"),
+            }),
             Some(SettingValue::Text(_) | SettingValue::Unsupported(_)) | None => None,
         };
         // A text of the wrong type is reported when the role reads it.
-        parsed.unwrap_or_else(|| SettingValue::from(text))
+        parsed.unwrap_or_else(|| SettingValue::from(single))
     }
 
     /// The value as a string. `example` shows a valid one, with quotes.
@@ -168,7 +170,9 @@ impl SettingValue {
     /// # Errors
     /// The value or an entry has another type.
     pub fn texts(&self) -> Result<Vec<String>, String> {
-        let SettingValue::List(values) = self else { return Err("expected a list; write it in brackets: [\"…\"]".to_owned()) };
+        let SettingValue::List(values) = self else {
+            return Err(format!("expected a list, found {}; write it in brackets: [\"…\", \"…\"]", self.type_name()));
+        };
         let text = |value: &SettingValue| if let SettingValue::Text(text) = value { Some(text.clone()) } else { None };
         let texts: Option<Vec<String>> = values.iter().map(text).collect();
         texts.ok_or_else(|| "expected a list of strings; write each entry in quotes".to_owned())
