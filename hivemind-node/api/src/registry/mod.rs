@@ -6,11 +6,13 @@
 mod endpoint;
 pub mod entry;
 mod json_object;
+mod outside_service;
 mod path;
 
 pub use endpoint::{Endpoint, HIDDEN, hide_password};
 pub use entry::{BOUND, Entry, EntryError};
 pub use json_object::{JsonObject, indented};
+pub use outside_service::{OutsideService, OutsideServiceError};
 pub use path::{EntryName, EntryNameError, EntryPath};
 
 /// The table with all entries.

@@ -21,7 +21,7 @@ pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};
 pub use host::{CatalogHost, CatalogInstance, Readiness, name_of_address};
 pub use host_services::HostServices;
 pub use placement::{Distance, Placement, Viewpoint, is_absent, is_site_local, nearest};
-pub use registry_host::RegistryHost;
+pub use registry_host::{OutsideNode, RegistryHost};
 pub use selector::{ServiceSelector, ServiceSelectorError};
 
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

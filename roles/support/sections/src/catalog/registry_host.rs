@@ -1,8 +1,13 @@
 //! The services that the registry adds to a host.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use serde::{Deserialize, Serialize};
+
+use super::check::CheckState;
 use super::entry::ServiceEntry;
+use super::is_default;
 
 /// What the registry has for one host. A node computes it, and roles find it in their view.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,5 +27,35 @@ impl RegistryHost {
     /// The value with these fields.
     pub fn new(address: Option<IpAddr>, revision: u64, entries: Vec<ServiceEntry>) -> Self {
         RegistryHost { address, ship: None, revision, entries }
+    }
+}
+
+/// A machine outside the cluster that has a name of its own, like a node in Consul's catalog.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct OutsideNode {
+    /// Its name, as it was written. It can have dots. Case does not matter.
+    pub name: String,
+    /// An IP address or a host name.
+    pub address: String,
+    /// The id that a client has given it. It can be empty.
+    #[serde(skip_serializing_if = "is_default")]
+    pub id: String,
+    /// Any names and values.
+    #[serde(skip_serializing_if = "is_default")]
+    pub meta: BTreeMap<String, String>,
+    /// Further addresses by their purpose, such as `wan`. Only Consul's API returns them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub tagged_addresses: BTreeMap<String, String>,
+    /// The checks that count for all its instances, by their ids. Nothing runs them: a status stays until a client writes another.
+    #[serde(skip_serializing_if = "is_default")]
+    pub checks: BTreeMap<String, CheckState>,
+}
+
+impl OutsideNode {
+    /// A node without metadata and checks.
+    pub fn new(name: &str, address: &str) -> Self {
+        OutsideNode { name: name.to_owned(), address: address.to_owned(), ..OutsideNode::default() }
     }
 }
