@@ -42,6 +42,54 @@ pub fn trimmed(text: &str) -> &str {
     text.trim_start_matches(BYTE_ORDER_MARK).trim()
 }
 
+/// Whether a character looks like a plain space, or like nothing at all.
+pub fn is_invisible(c: char) -> bool {
+    let has_no_width =
+        matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | BYTE_ORDER_MARK);
+    has_no_width || (c.is_whitespace() && !c.is_ascii())
+}
+
+/// Explains a syntax error in a line that was copied from a web page or a word processor. Names the first character that only looks like a
+/// plain one, and says what to do. Texts in plain quotes and comments after `#` may have any characters.
+pub fn lookalike_advice(line: &str) -> Option<String> {
+    let mut open_quote = None;
+    let mut is_escaped = false;
+    // It matters only if the text has no end.
+    let mut first_in_quotes = None;
+    for c in line.chars() {
+        match open_quote {
+            None if c == '#' => break,
+            None if c == '"' || c == '\'' => open_quote = Some(c),
+            None if c.is_ascii() => {}
+            None => {
+                if let Some(advice) = advice_for(c) {
+                    return Some(advice);
+                }
+            }
+            Some(quote) if c == quote && !is_escaped => {
+                open_quote = None;
+                first_in_quotes = None;
+            }
+            Some(_) => first_in_quotes = first_in_quotes.or_else(|| advice_for(c)),
+        }
+        is_escaped = open_quote == Some('"') && c == '\\' && !is_escaped;
+    }
+    first_in_quotes
+}
+
+fn advice_for(c: char) -> Option<String> {
+    let (name, remedy) = match c {
+        '\u{a0}' | '\u{2007}' | '\u{202f}' => ("a no-break space", "replace it with a plain space"),
+        _ if is_invisible(c) && c.is_whitespace() => ("a special space", "replace it with a plain space"),
+        _ if is_invisible(c) => ("an invisible character", "remove it"),
+        '\u{2018}'..='\u{201f}' | '«' | '»' | '′' | '″' | '´' => ("a typographic quote", "replace it with \""),
+        '\u{2010}'..='\u{2015}' | '\u{2212}' => ("a typographic dash", "replace it with - or --"),
+        '\u{ff01}'..='\u{ff5e}' => ("a full-width character", "replace it with the plain one"),
+        _ => return None,
+    };
+    Some(format!("there is {name} (U+{:04X}); {remedy}", u32::from(c)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,12 +2,14 @@
 
 use std::net::Ipv6Addr;
 
+use crate::text_file::is_invisible;
+
 /// The marks that open and close a text. Word processors and web pages replace the plain ones with the others.
 const QUOTES: [(char, char); 6] = [('"', '"'), ('\'', '\''), ('“', '”'), ('‘', '’'), ('„', '“'), ('«', '»')];
 
 /// The text without white space and invisible characters around it.
 fn trimmed(text: &str) -> &str {
-    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}'))
+    text.trim_matches(|c: char| c.is_whitespace() || is_invisible(c))
 }
 
 /// Splits `"a", b` into `a` and `, b`. `None` if the text does not begin with a complete quotation.

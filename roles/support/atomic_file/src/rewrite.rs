@@ -30,22 +30,29 @@ pub struct Rewrite<'a> {
     new: Replacement,
     /// Whether the hidden file has all properties of the file.
     can_replace: bool,
+    /// The mode that the file gets in place of its own.
+    mode: Option<u32>,
 }
 
 impl<'a> Rewrite<'a> {
     /// Writes `content` to the [hidden neighbor](hidden_neighbor) `new` of a regular or missing file.
     pub fn begin(path: &'a Path, content: &'a [u8]) -> io::Result<Self> {
+        Rewrite::begin_with_mode(path, content, None)
+    }
+
+    /// Like [`begin`](Self::begin). With a `mode`, the file gets that in place of its own. The umask does not change it.
+    pub fn begin_with_mode(path: &'a Path, content: &'a [u8], mode: Option<u32>) -> io::Result<Self> {
         let new = Replacement::begin_at(path, &hidden_neighbor(path, "new"))?;
         new.file().write_all(content)?;
         let can_replace = match File::open(path) {
-            Ok(old) => copy_properties(&old, new.file()).is_ok() && old.metadata()?.nlink() == 1,
+            Ok(old) => copy_properties(&old, new.file(), mode).is_ok() && old.metadata()?.nlink() == 1,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                new.file().set_permissions(Permissions::from_mode(DEFAULT_MODE))?;
+                new.file().set_permissions(Permissions::from_mode(mode.unwrap_or(DEFAULT_MODE)))?;
                 true
             }
             Err(error) => return Err(error),
         };
-        Ok(Rewrite { path, content, new, can_replace })
+        Ok(Rewrite { path, content, new, can_replace, mode })
     }
 
     /// Puts the content in place, durably. That is atomic, unless only the file itself can keep its properties: if it has further hard
@@ -61,6 +68,12 @@ impl<'a> Rewrite<'a> {
             drop(self.new);
         }
         let mut file = OpenOptions::new().write(true).open(self.path)?;
+        // Before the write, because the content may be a secret.
+        if let Some(mode) = self.mode
+            && file.metadata()?.mode() & 0o7777 != mode
+        {
+            file.set_permissions(Permissions::from_mode(mode))?;
+        }
         let (length, mode) = (self.content.len() as u64, file.metadata()?.permissions());
         // A full disk must not leave half of each content. Not every file system can reserve room.
         if let Err(error @ (Errno::NOSPC | Errno::DQUOT)) = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length) {
@@ -79,7 +92,7 @@ pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
     Rewrite::begin(&follow_links(path)?, content)?.commit()
 }
 
-fn copy_properties(old: &File, new: &File) -> io::Result<()> {
+fn copy_properties(old: &File, new: &File, mode: Option<u32>) -> io::Result<()> {
     let (wanted, own) = (old.metadata()?, new.metadata()?);
     if (wanted.uid(), wanted.gid()) != (own.uid(), own.gid()) {
         fchown(new, Some(wanted.uid()), Some(wanted.gid()))?;
@@ -92,7 +105,7 @@ fn copy_properties(old: &File, new: &File) -> io::Result<()> {
         let length = fgetxattr(old, name, &mut value[..])?;
         fsetxattr(new, name, &value[..length], XattrFlags::empty())?;
     }
-    new.set_permissions(wanted.permissions())
+    new.set_permissions(mode.map_or(wanted.permissions(), Permissions::from_mode))
 }
 
 /// The file that a path names.
