@@ -49,6 +49,16 @@ impl RegionState {
         let key = Subject::prefix(&query.text);
         table.require_table("keys")?;
         let through = query.at.unwrap_or(self.revision);
+        // A key keeps its last versions for longer than the table knows its whole state.
+        if !query.is_prefix
+            && !table.history.reaches(through)
+            && rights.allows(&query.text)
+            && let Some(found) = table.records.get(through)?
+            && found.head.subject == key
+            && !found.head.is_deletion
+        {
+            return Ok(Entries { entries: vec![table.entry(found, query.with_values)?], changed: through, through, next: None });
+        }
         if through > self.revision || self.is_undone(through) || !table.history.reaches(through) {
             return Err(RegionError::Conflict { subject: Subject::prefix(query.table.as_str()), found: self.revision }.into());
         }
