@@ -141,6 +141,7 @@ impl RegionState {
         let rights = self.rights(access, Right::Read, table)?;
         let (stream, mut folder, mut last) = (self.stream(table)?, Folder::default(), after.to_owned());
         stream.require_table("folders")?;
+        let mut bytes = 0;
         for _ in 0..MAX_SEARCHED {
             let start = match last.strip_suffix('/') {
                 _ if last.as_str() < prefix || last.is_empty() => Bound::Included(Subject::prefix(prefix)),
@@ -150,12 +151,15 @@ impl RegionState {
             };
             let key = stream.newest_from(start).next().transpose()?;
             let Some(rest) = key.as_ref().and_then(|(key, _)| key.as_str().strip_prefix(prefix)) else { return Ok(folder) };
-            if folder.names.len() >= limit.clamp(1, 1_000) as usize {
+            if folder.names.len() >= limit.clamp(1, 1_000) as usize || bytes >= MAX_ANSWER_BYTES {
                 break;
             }
             last = format!("{prefix}{}", rest.split_inclusive('/').next().unwrap_or_default());
             let is_visible = last.strip_suffix('/').map_or_else(|| rights.allows(&last), |path| rights.reaches(path));
-            folder.names.extend(is_visible.then(|| last.clone()));
+            if is_visible {
+                bytes += last.len() as u64;
+                folder.names.push(last.clone());
+            }
         }
         Ok(Folder { next: Some(last), ..folder })
     }

@@ -130,7 +130,10 @@ impl Consumer {
 
     /// The size that counts for limits.
     pub(super) fn size(&self) -> u64 {
-        CONSUMER_BYTES + self.config.secret.as_ref().map_or(0, |secret| secret.as_str().len() as u64) + self.record_bytes()
+        let secret_bytes = self.config.secret.as_ref().map_or(0, |secret| secret.as_str().len());
+        // The fixed size includes a short filter.
+        let filter_bytes = self.config.filter.as_str().len().saturating_sub(crate::subject_limits::SHORT_BYTES);
+        CONSUMER_BYTES + (secret_bytes + filter_bytes) as u64 + self.record_bytes()
     }
 
     /// The size of the pending and failed records.
@@ -433,9 +436,14 @@ impl Consumer {
         if self.is_caught_up { self.cursor.max(last) } else { self.cursor }
     }
 
-    /// The last records that failed, the oldest first.
+    /// The last records that failed, the oldest first. If their subjects are long, only as many as fit in an answer.
     pub(super) fn failed(&self) -> impl Iterator<Item = &FailedRecord> {
-        self.failed.iter()
+        let mut bytes = 0;
+        let fitting = self.failed.iter().rev().take_while(|failed| {
+            bytes += record_size(&failed.subject);
+            bytes <= crate::query::MAX_ANSWER_BYTES
+        });
+        self.failed.iter().skip(self.failed.len() - fitting.count())
     }
 
     /// `lag` is the number of records after [`Consumer::cursor`].

@@ -103,6 +103,12 @@ const LOST: &str = "damaged records";
 /// Likewise, a refusal that no single grant would lift.
 const DENIED: &str = "not permitted";
 
+/// The beginning of a long subject or filter, for a message.
+pub(crate) fn shown(text: &str) -> String {
+    const MAX_CHARS: usize = 512;
+    text.char_indices().nth(MAX_CHARS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
 /// Why an operation or query has no result.
 #[derive(Debug)]
 pub(crate) enum Fault {
@@ -185,10 +191,10 @@ impl RegionError {
     }
 
     pub(super) fn subject(text: &Subject, reason: SubjectError) -> Self {
-        RegionError::InvalidSubject { text: text.as_str().into(), reason: reason.to_string() }
+        RegionError::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
     }
 
     pub(super) fn filter(text: &SubjectFilter, reason: SubjectError) -> Self {
-        RegionError::InvalidSubject { text: text.as_str().into(), reason: reason.to_string() }
+        RegionError::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
     }
 }

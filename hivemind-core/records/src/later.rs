@@ -37,6 +37,7 @@ pub use crate::names::SESSIONS_TABLE;
 pub use crate::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
 pub use crate::retry::{RequestKey, RequestStep, Sender};
 pub use crate::session::{Session, SessionCommand};
+pub use crate::subject_limits::refusal_of_long_subject;
 pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 
 const MARKER: u8 = 200;

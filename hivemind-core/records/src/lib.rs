@@ -57,6 +57,7 @@ mod snapshot;
 pub mod store;
 mod stored;
 mod stream;
+mod subject_limits;
 mod table_copy;
 #[cfg(test)]
 mod tests;
@@ -279,6 +280,8 @@ impl Default for RegionState {
 
 impl ReplicatedData for RegionState {
     const KIND: &'static str = "the region";
+    /// A conflict names its key, whose stored form can have a little more than 16 KiB.
+    const MAX_RESULT_BYTES: usize = 20 << 10;
 
     type Query = RegionQuery;
     type Topic = RegionTopic;

@@ -3,11 +3,17 @@
 use smol_str::SmolStr;
 use thiserror::Error;
 
+use crate::subject_limits::{SHORT_BYTES, written_length};
+
 /// The table with a key for each session. No stream of a user can have this name.
 pub const SESSIONS_TABLE: &str = ".sessions";
 
 /// The folder whose keys protect paths. No other key has an empty part, so none of an earlier version is in it.
 pub const PROTECTED: &str = ".protected//";
+
+/// Readers wait for changes in folders up to this depth. One of a deeper folder also wakes for its neighbors, and then waits again.
+/// Otherwise the write of a key with 2,000 parts would copy it 2,000 times.
+const MAX_TOPIC_DEPTH: usize = 40;
 
 hivemind_types::encoded_as_text!(StreamName::decode, Subject::new, SubjectFilter::new);
 
@@ -70,7 +76,8 @@ hivemind_types::checked_text!(StreamName, StreamNameError);
 /// The subject of a record: a list of tokens, separated by `.` in a log (`ship1.event.nginx`), and by `/` in a table
 /// (`settings/colour`).
 ///
-/// It has 1 to 512 bytes and at most 32 tokens, without spaces, control characters or empty tokens. No token is `*` or `>`.
+/// It has 1 to 4,096 bytes, without spaces, control characters or empty tokens. No token is `*` or `>`. Without the feature `records-3`,
+/// a region takes at most 512 bytes and 32 tokens.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Subject(SmolStr);
 
@@ -95,7 +102,7 @@ pub enum SubjectError {
         /// The separator of the tokens.
         separator: char,
     },
-    /// There are too many tokens.
+    /// There are too many tokens. No text within [`Subject::MAX_LEN`] has that many.
     #[error("a subject or key has at most {} parts, not {tokens}", Subject::MAX_TOKENS)]
     TooManyTokens {
         /// Their number.
@@ -112,10 +119,13 @@ pub enum SubjectError {
     NotLast,
 }
 
+fn check_length(text: &str) -> Result<(), SubjectError> {
+    let length = if text.len() > Subject::MAX_LEN { written_length(text) } else { text.len() };
+    if (1..=Subject::MAX_LEN).contains(&length) { Ok(()) } else { Err(SubjectError::Length { length }) }
+}
+
 fn check_text(text: &str) -> Result<(), SubjectError> {
-    if text.is_empty() || text.len() > Subject::MAX_LEN {
-        return Err(SubjectError::Length { length: text.len() });
-    }
+    check_length(text)?;
     // Each voter checks each subject, and most are ASCII.
     if text.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Ok(());
@@ -129,21 +139,23 @@ fn check_text(text: &str) -> Result<(), SubjectError> {
 fn check_tokens(text: &str, separator: char) -> Result<(), SubjectError> {
     let text = text.strip_prefix(PROTECTED).filter(|_| separator == '/').unwrap_or(text);
     // Separators are ASCII.
-    let tokens = text.as_bytes().split(|byte| char::from(*byte) == separator);
-    if tokens.clone().any(<[u8]>::is_empty) {
-        return Err(SubjectError::EmptyToken { separator });
+    let mut tokens = text.as_bytes().split(|byte| char::from(*byte) == separator);
+    if tokens.any(<[u8]>::is_empty) { Err(SubjectError::EmptyToken { separator }) } else { Ok(()) }
+}
+
+/// Cuts a text after the folder at [`MAX_TOPIC_DEPTH`].
+fn topic_of(text: &str, separator: char) -> &str {
+    if text.len() < MAX_TOPIC_DEPTH {
+        return text;
     }
-    match tokens.count() {
-        tokens if tokens > Subject::MAX_TOKENS => Err(SubjectError::TooManyTokens { tokens }),
-        _ => Ok(()),
-    }
+    text.match_indices(separator).nth(MAX_TOPIC_DEPTH - 1).map_or(text, |(end, _)| &text[..=end])
 }
 
 impl Subject {
-    /// The maximum length in bytes.
-    pub const MAX_LEN: usize = 512;
-    /// The maximum number of tokens.
-    pub const MAX_TOKENS: usize = 32;
+    /// The maximum length in bytes. An escape in a key, such as `␠`, counts as what it stands for.
+    pub const MAX_LEN: usize = 4_096;
+    /// The maximum number of tokens. Only the length limits it.
+    pub const MAX_TOKENS: usize = Subject::MAX_LEN + 1;
 
     /// Checks a subject. The stream in which it is used checks its tokens.
     ///
@@ -168,9 +180,9 @@ impl Subject {
         Subject(text.into())
     }
 
-    /// The [prefixes](SubjectFilter::prefixes) of the filters that may select this subject. Leaves out the shorter ones that `known` has too.
-    pub(super) fn prefixes(&self, separator: char, known: Option<&Subject>) -> impl Iterator<Item = Subject> {
-        let text = self.as_str();
+    /// The [topics](SubjectFilter::topics) of the filters that may select this subject. Leaves out the shorter ones that `known` has too.
+    pub(super) fn topics(&self, separator: char, known: Option<&Subject>) -> impl Iterator<Item = Subject> {
+        let text = topic_of(self.as_str(), separator);
         let first_new = known.map_or(0, |known| 1 + text.bytes().zip(known.0.bytes()).take_while(|(one, other)| one == other).count());
         // Separators are ASCII.
         let ends = (first_new..=text.len()).filter(move |end| *end == 0 || char::from(text.as_bytes()[end - 1]) == separator);
@@ -208,9 +220,7 @@ impl SubjectFilter {
     /// # Errors
     /// [`SubjectError`] names the rule that the text breaks.
     pub fn new(text: &str) -> Result<Self, SubjectError> {
-        if text.len() > Subject::MAX_LEN {
-            return Err(SubjectError::Length { length: text.len() });
-        }
+        check_length(text)?;
         check_text(text).or_else(|_| text.split(' ').try_for_each(check_text))?;
         Ok(SubjectFilter(text.into()))
     }
@@ -247,7 +257,7 @@ impl SubjectFilter {
     /// The maximum number of records that one command or query compares with the filter. The search blocks the voter for some milliseconds.
     pub(super) fn max_scanned(&self) -> usize {
         const MAX_COMPARISONS: usize = 50_000;
-        MAX_COMPARISONS / self.0.split(' ').count()
+        MAX_COMPARISONS / self.0.split(' ').count().max(self.0.len().div_ceil(SHORT_BYTES))
     }
 
     /// Whether the filter selects a subject.
@@ -260,8 +270,13 @@ impl SubjectFilter {
         (self.prefix(separator) == self.as_str()).then(|| Subject(self.0.clone()))
     }
 
+    /// The texts under which a reader waits for the selected subjects: one for each filter.
+    pub(super) fn topics(&self, separator: char) -> impl Iterator<Item = &str> {
+        self.prefixes(separator).map(move |prefix| topic_of(prefix, separator))
+    }
+
     /// The texts with which the selected subjects start: one for each filter.
-    pub(super) fn prefixes(&self, separator: char) -> impl Iterator<Item = &str> {
+    fn prefixes(&self, separator: char) -> impl Iterator<Item = &str> {
         self.0.split(' ').map(move |filter| literal_prefix(filter, separator))
     }
 
@@ -342,7 +357,6 @@ mod tests {
         assert_eq!(check("/a"), Err(SubjectError::EmptyToken { separator: '/' }));
         assert_eq!(check("a//b"), Err(SubjectError::EmptyToken { separator: '/' }));
         assert_eq!(check("a/*"), Err(SubjectError::Wildcard { found: '*' }));
-        assert_eq!(check(&["a"; 33].join("/")), Err(SubjectError::TooManyTokens { tokens: 33 }));
         assert_eq!(check("web1.example.com/port"), Ok(()));
         assert_eq!(SubjectFilter::new("a  b").unwrap_err(), SubjectError::Length { length: 0 });
         assert_eq!(SubjectFilter::new(">.a").and_then(|filter| filter.check('.')), Err(SubjectError::NotLast));

@@ -83,6 +83,9 @@ pub(crate) enum Upkeep {
 impl Operation {
     /// The rules that a region needs for it.
     pub(crate) fn rules(&self) -> Rules {
+        if self.check_released_lengths().is_err() {
+            return Rules::Paced;
+        }
         match self {
             Operation::KeepVersions { .. }
             | Operation::Extend { .. }

@@ -14,6 +14,8 @@ use crate::store::{FileBacked, ReadError};
 pub trait ReplicatedData: Clone + Send + 'static {
     /// What operators call such data, for messages. The name of the group follows.
     const KIND: &'static str = "the Raft group";
+    /// The size after which a result is cut. The state of the group contains the recent results.
+    const MAX_RESULT_BYTES: usize = 4 << 10;
 
     /// A question about the data.
     type Query: DeserializeOwned + Send;
@@ -23,7 +25,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
     type EncodeProgress: Default + Send;
 
     /// Applies a command, and returns the result for the node that proposed it. `time` is the time of the log clock. Every voter must get the
-    /// same result, so this may not use a clock, randomness or settings. A result is cut after 4 KiB.
+    /// same result, so this may not use a clock, randomness or settings. A result is cut after [`Self::MAX_RESULT_BYTES`].
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
 
     /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the result of [`ReplicatedData::apply`], this can

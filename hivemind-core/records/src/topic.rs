@@ -22,13 +22,13 @@ impl RegionTopic {
     /// The topics of new records. Those that a record shares with the one before it are not repeated.
     pub(super) fn of_records(stream: &StreamName, config: StreamConfig, subjects: &[Subject]) -> impl Iterator<Item = RegionTopic> {
         let earlier = std::iter::once(None).chain(subjects.iter().map(Some));
-        let prefixes = subjects.iter().zip(earlier).flat_map(move |(subject, earlier)| subject.prefixes(config.separator(), earlier));
+        let prefixes = subjects.iter().zip(earlier).flat_map(move |(subject, earlier)| subject.topics(config.separator(), earlier));
         prefixes.map(|prefix| RegionTopic::Records(stream.clone(), prefix))
     }
 
     /// The topics of the records that a filter selects.
     pub(super) fn of_filter(stream: &StreamName, config: StreamConfig, filter: &SubjectFilter) -> impl Iterator<Item = RegionTopic> {
-        let prefixes = filter.prefixes(config.separator()).map(Subject::prefix);
+        let prefixes = filter.topics(config.separator()).map(Subject::prefix);
         prefixes.map(|prefix| RegionTopic::Records(stream.clone(), prefix))
     }
 }

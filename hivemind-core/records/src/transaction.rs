@@ -11,7 +11,7 @@ use thiserror::Error;
 
 use crate::access::Access;
 use crate::attributes::{Attributes, Entry, SessionId};
-use crate::error::Fault;
+use crate::error::{Fault, shown};
 use crate::names::PROTECTED;
 use crate::query::MAX_ANSWER_BYTES;
 use crate::store::{FileError, ReadError};
@@ -281,8 +281,7 @@ impl Draft<'_> {
             Step::Set(value, _) | Step::Acquire(value, _) | Step::Release(value, _) => value.body.clone(),
             Step::Get | Step::Check(_) | Step::Delete(_) => Bytes::new(),
         };
-        let shown = || text.chars().take(Subject::MAX_LEN).collect();
-        let key = Subject::new(text).map_err(|reason| RegionError::InvalidSubject { text: shown(), reason: reason.to_string() })?;
+        let key = Subject::new(text).map_err(|reason| RegionError::InvalidSubject { text: shown(text), reason: reason.to_string() })?;
         self.table.check(&NewRecord::new(key.clone(), body.clone()))?;
         let found = self.get(&key)?;
         if let Step::Acquire(_, session) = step

@@ -33,8 +33,6 @@ const MAX_OUTCOMES: usize = 16_384;
 const MAX_PROPOSERS: usize = 16_384;
 /// The maximum size of the encoded [`Replication`].
 const MAX_REPLICATION_BYTES: usize = 64 << 20;
-/// The maximum size of a result. The state contains the recent ones.
-const MAX_RESULT_BYTES: usize = 4 << 10;
 /// The result of a write fits in this many bytes, with its length.
 const USUAL_RESULT_BYTES: usize = 16;
 /// A reply gets no further outcomes when it has this many bytes.
@@ -150,7 +148,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         let end = Index(replication.position.0 + commands.len() as u64);
         self.data.try_apply_all(commands, replication.log_time, &mut |result| {
             replication.position = replication.position.next();
-            on_result(&result[..result.len().min(MAX_RESULT_BYTES)]);
+            on_result(&result[..result.len().min(D::MAX_RESULT_BYTES)]);
         })?;
         assert_eq!(replication.position, end, "each command has one result");
         Ok(())

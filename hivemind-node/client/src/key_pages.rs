@@ -33,10 +33,13 @@ impl RecordSelection {
 
     /// The narrowest filter for all keys with a prefix. A query for changes has no prefix, so without it each write would wake the reader.
     pub fn filter_for_prefix(prefix: &str) -> SubjectFilter {
+        const MAX_FOLDER_BYTES: usize = 512;
         // The part after the last slash may be incomplete.
-        let folder = prefix.rsplit_once('/').map(|(folder, _)| folder);
-        let valid = folder.filter(|folder| Subject::key(&format!("{folder}/x")).is_ok());
-        valid.and_then(|folder| SubjectFilter::new(&format!("{folder}/>")).ok()).unwrap_or_else(SubjectFilter::all)
+        let folders = prefix.rmatch_indices('/').filter(|(end, _)| *end <= MAX_FOLDER_BYTES).map(|(end, _)| &prefix[..end]);
+        let valid = folders.filter(|folder| Subject::key(&format!("{folder}/x")).is_ok());
+        // Every version takes a short filter.
+        let mut filters = valid.filter_map(|folder| SubjectFilter::new(&format!("{folder}/>")).ok());
+        filters.find(SubjectFilter::is_short).unwrap_or_else(SubjectFilter::all)
     }
 
     pub(super) fn changes(&self, from: ReadStart, limit: u32, wait: bool) -> RegionQuery {

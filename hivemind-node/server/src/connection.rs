@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 use super::app_state::ShutdownSignal;
 use super::client_addr::{ClientAddr, UnixPeer};
 use super::counters::ConnectionRejection;
-use super::header_limits::PARSER_MARGIN;
+use super::header_limits::{PARSER_MARGIN, PARSER_MARGIN_BYTES};
 use super::request_pipeline::{IDLE_TIMEOUT, RequestPipeline};
 use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker, begins_handshake};
 use super::write_timeout::WriteTimeout;
@@ -155,7 +155,7 @@ async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: Reque
     http.timer(TokioTimer::new())
         .header_read_timeout(IDLE_TIMEOUT.max(limits.request_timeout))
         .max_headers(limits.header_count.saturating_mul(PARSER_MARGIN))
-        .max_buf_size(limits.header_bytes.saturating_mul(PARSER_MARGIN).max(8 << 10));
+        .max_buf_size(limits.header_bytes.saturating_add(PARSER_MARGIN_BYTES));
     let is_silent = async {
         sleep(limits.request_timeout).await;
         !has_request.load(Ordering::Relaxed)

@@ -108,7 +108,8 @@ pub trait LiteNodes: Send + Sync {
 pub struct HttpLimits {
     /// The size of a request body in bytes. Default: 64 KiB.
     pub body_bytes: usize,
-    /// The size of the request line and headers in bytes, at least 2 KiB. Default: 16 KiB.
+    /// The size of the request line and headers in bytes, at least 2 KiB. Default: 56 KiB, so that the longest key fits
+    /// with its escapes and in percent-encoding.
     pub header_bytes: usize,
     /// The number of headers in a request. Default: 64.
     pub header_count: usize,
@@ -147,7 +148,7 @@ impl Default for HttpLimits {
     fn default() -> Self {
         HttpLimits {
             body_bytes: 64 << 10,
-            header_bytes: 16 << 10,
+            header_bytes: 56 << 10,
             header_count: 64,
             request_timeout: Duration::from_secs(10),
             connections: 256,

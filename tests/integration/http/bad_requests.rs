@@ -83,8 +83,8 @@ async fn oversized_headers_and_invalid_http_are_rejected() {
         send_raw(at, &format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{more}\r\n")).await.problem()
     };
     assert_eq!(head("/healthz", &"X: y\r\n".repeat(63)).await, ApiErrorKind::HeadTooLarge);
-    assert_eq!(head("/healthz", &format!("X: {}\r\n", "y".repeat(16 << 10))).await, ApiErrorKind::HeadTooLarge);
-    assert_eq!(head(&format!("/{}", "y".repeat(16 << 10)), "").await, ApiErrorKind::UriTooLong);
+    assert_eq!(head("/healthz", &format!("X: {}\r\n", "y".repeat(56 << 10))).await, ApiErrorKind::HeadTooLarge);
+    assert_eq!(head(&format!("/{}", "y".repeat(56 << 10)), "").await, ApiErrorKind::UriTooLong);
     let many = format!("GET /healthz HTTP/1.1\r\nHost: localhost\r\n{}\r\n", "X: y\r\n".repeat(1000));
     assert!(send(at, many.as_bytes()).await.starts_with("HTTP/1.1 431 "));
     let long = format!("GET /healthz HTTP/1.1\r\nHost: localhost\r\nX: {}\r\n\r\n", "y".repeat(1 << 20));

@@ -218,7 +218,7 @@ async fn invalid_records_are_rejected_with_the_reason() {
     let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     send_request(at, "PUT", "/api/v1/streams/orders", &[], "").await.json::<Stream>();
-    for key in ["/a", "a//b", "a/", "a%20b", "a%00", "*", "a/%3E", &"x".repeat(513), &vec!["a"; 33].join("/")] {
+    for key in ["/a", "a//b", "a/", "a%20b", "a%00", "*", "a/%3E", &"x".repeat(4_097), &vec!["a"; 2_049].join("/")] {
         let written = send_request(at, "PUT", &format!("/api/v1/kv/{key}"), &[], "x").await;
         assert_eq!(written.problem(), ApiErrorKind::BadRequest, "{key}");
     }

@@ -8,6 +8,10 @@ use super::key_filter::{KeyHash, write_filter};
 use super::parts::Part;
 use super::sorted_file::{FileHead, SortedFile};
 
+/// A block with keys above this size grows until it has about [`LONG_KEYS_PER_BLOCK`].
+const LONG_KEY_BYTES: usize = 600;
+const LONG_KEYS_PER_BLOCK: usize = 16;
+
 /// Turns entries into the bytes of a file. The same entries give the same bytes.
 pub(super) struct Encoder {
     /// The bytes that the owner has not taken yet.
@@ -48,7 +52,9 @@ impl Encoder {
         self.first.get_or_insert_with(|| Bytes::copy_from_slice(key));
         self.entries += 1;
         self.bytes += entry.bytes();
-        self.end_blocks(self.block_bytes);
+        // The level above repeats the last key of each block, and stays in memory. So a block needs several entries.
+        let min_bytes = if key.len() > LONG_KEY_BYTES { LONG_KEYS_PER_BLOCK * key.len() } else { 0 };
+        self.end_blocks(self.block_bytes.max(min_bytes));
     }
 
     /// Writes the leaf and the index block if they have at least this size.

@@ -37,7 +37,7 @@ impl Stream {
     /// Removes a consumer, with its cursor brought up to date.
     pub(crate) fn take_consumer(&mut self, name: &StreamName) -> Result<Consumer, RegionError> {
         let mut consumer = self.consumers.remove(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?;
-        for prefix in consumer.filter().prefixes(self.config.separator()).filter(|_| consumer.is_caught_up) {
+        for prefix in consumer.filter().topics(self.config.separator()).filter(|_| consumer.is_caught_up) {
             if self.caught_up.get_mut(&Subject::prefix(prefix)).is_some_and(|names| names.remove(name).is_some() && names.is_empty()) {
                 self.caught_up.remove(&Subject::prefix(prefix));
             }
@@ -47,7 +47,7 @@ impl Stream {
     }
 
     pub(crate) fn insert_consumer(&mut self, name: StreamName, consumer: Consumer) {
-        for prefix in consumer.filter().prefixes(self.config.separator()).filter(|_| consumer.is_caught_up) {
+        for prefix in consumer.filter().topics(self.config.separator()).filter(|_| consumer.is_caught_up) {
             self.caught_up.entry(Subject::prefix(prefix)).or_default().insert(name.clone());
         }
         self.consumers.insert(name, consumer);
@@ -59,7 +59,7 @@ impl Stream {
             return;
         }
         let separator = self.config.separator();
-        let candidates = subject.prefixes(separator, None).filter_map(|prefix| self.caught_up.get(&prefix)).flatten();
+        let candidates = subject.topics(separator, None).filter_map(|prefix| self.caught_up.get(&prefix)).flatten();
         let wants = |name: &&StreamName| self.consumers.get(*name).is_some_and(|consumer| consumer.filter().matches(subject, separator));
         for name in candidates.filter(wants).cloned().collect::<Vec<_>>() {
             if let Ok(consumer) = self.take_consumer(&name) {
@@ -69,6 +69,7 @@ impl Stream {
     }
 
     pub(crate) fn configure_consumer(&mut self, name: StreamName, config: ConsumerConfig, start: Option<ReadStart>) -> Result<(), Fault> {
+        self.check_length(config.filter.as_str())?;
         self.check_filter(&config.filter)?;
         // A position after the last record would pass over new ones.
         let position = start.map(|start| self.start_of(start).min(self.last));

@@ -328,6 +328,7 @@ impl Stream {
 
     pub(super) fn check(&self, record: &NewRecord) -> Result<(), Fault> {
         let NewRecord { subject, body, expected, lifetime_ms, is_deletion } = record;
+        self.check_length(subject.as_str())?;
         self.check_feature(subject.as_str())
             .and_then(|()| subject.check(self.config.separator()))
             .map_err(|reason| RegionError::subject(subject, reason))?;
@@ -488,6 +489,11 @@ impl Stream {
             ReadStart::After(revision) => revision,
             ReadStart::Newest => self.last,
         }
+    }
+
+    /// Without the feature, a stream refuses long subjects and filters, as earlier versions do.
+    fn check_length(&self, text: &str) -> Result<(), RegionError> {
+        if self.is_paced { Ok(()) } else { crate::subject_limits::check_short(text, self.config.separator()) }
     }
 
     pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), RegionError> {

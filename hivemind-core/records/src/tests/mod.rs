@@ -4,6 +4,7 @@ mod batches;
 mod consumers;
 mod files;
 mod history;
+mod long_keys;
 mod properties;
 mod queues;
 mod repairs;

@@ -14,7 +14,7 @@ use hivemind_core::regions::{
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::{RECORDS_2, SITES};
+use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SITES};
 use hivemind_core::wire::region::RegionName;
 
 use super::NodeHandle;
@@ -119,7 +119,7 @@ fn has_ended(node: &NodeHandle, secret: &PresentedSecret) -> bool {
     found.is_some_and(|(_, status)| !status.is_valid())
 }
 
-fn request(client: &RegionClient, body: Vec<u8>) -> GroupRequest {
+fn request(client: &RegionClient, body: impl Into<Bytes>) -> GroupRequest {
     GroupRequest { body: body.into(), credential: client.credential().cloned() }
 }
 
@@ -209,10 +209,17 @@ pub(crate) async fn propose_patiently(node: &NodeHandle, client: &RegionClient, 
 
 /// Every command of every route passes here, so none can forget its `Idempotency-Key`.
 async fn send(node: &NodeHandle, client: &RegionClient, command: Vec<u8>, is_patient: bool) -> Result<Bytes, ClientError> {
+    let command = Bytes::from(command);
     let outcome = match client.retry() {
-        Some(retry) => Box::pin(propose_step(node, client, retry, command.into(), is_patient)).await?,
-        None => node.send_command(group_of(node, client.region())?, request(client, command), is_patient).await,
+        Some(retry) => Box::pin(propose_step(node, client, retry, command.clone(), is_patient)).await?,
+        None => node.send_command(group_of(node, client.region())?, request(client, command.clone()), is_patient).await,
     };
+    // A leader of an earlier version cannot decode such a command, so only this node can give the reason.
+    if matches!(outcome, GroupOutcome::Invalid)
+        && let Some(refusal) = later::refusal_of_long_subject(&command)
+    {
+        return Ok(codec::encode(&RegionResult::Refused(refusal)).into());
+    }
     if matches!(outcome, GroupOutcome::Applied { .. }) {
         node.table_copies.silence.note_answer(client.region());
         if **client.region() == *RegionName::GLOBAL && node.view().is_some_and(|view| view.condition.degraded) {
@@ -305,6 +312,12 @@ async fn ask_voters(
     query: &RegionQuery,
     consistency: Consistency,
 ) -> Result<RegionAnswer, ClientError> {
+    // An older voter would take the query for a violation of the protocol.
+    if let Err(refusal) = query.check_released_lengths()
+        && !node.view().ok_or(ClientError::Unavailable)?.cluster_state.has_feature(RECORDS_3)
+    {
+        return Ok(RegionAnswer::Refused(refusal));
+    }
     let is_linearizable = consistency == Consistency::Latest;
     let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode_exact(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;

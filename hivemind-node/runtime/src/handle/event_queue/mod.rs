@@ -39,7 +39,7 @@ use crate::outbox::{FOLDER, QUEUE_FOLDER};
 
 /// The default of the maximum size of the events for one region, in bytes.
 pub(crate) const DEFAULT_MAX_BYTES: u64 = 256 << 20;
-/// A page of the events that are set aside ends at this number, or at this size of their bodies.
+/// A page of the events that are set aside ends at this number, or at this size of their subjects and bodies.
 const PAGE_EVENTS: usize = 1_000;
 const PAGE_BYTES: usize = 512 << 10;
 /// A host that leaves waits this long for the delivery of its events, and then for the report of the rest.
@@ -305,7 +305,7 @@ fn page_of(
             skipped -= 1;
             continue;
         }
-        bytes += item.entry.as_ref().map_or(0, |entry| entry.event.body.len());
+        bytes += item.entry.as_ref().map_or(0, |entry| entry.event.subject.as_str().len() + entry.event.body.len());
         page.push(item.into_json(region));
         if page.len() >= PAGE_EVENTS || bytes >= PAGE_BYTES {
             break;

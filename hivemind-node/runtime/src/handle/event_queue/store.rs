@@ -196,7 +196,8 @@ impl Store {
             let mut bytes = 0;
             let mut taken = 0;
             while let Some(item) = items.next_if(|_| bytes < STEP_BYTES).transpose()? {
-                bytes += EVENT_OVERHEAD + item.entry.as_ref().map_or(0, |entry| entry.event.body.len());
+                bytes +=
+                    EVENT_OVERHEAD + item.entry.as_ref().map_or(0, |entry| entry.event.subject.as_str().len() + entry.event.body.len());
                 taken += 1;
                 if item.entry.as_ref().is_some_and(|entry| !ids.insert(entry.id)) {
                     continue;

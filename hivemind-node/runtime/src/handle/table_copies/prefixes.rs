@@ -50,7 +50,7 @@ impl CopyPrefixes {
         if self.is_all() {
             return Some(SubjectFilter::all());
         }
-        SubjectFilter::new(&format!("{}> {}/>", self.0.join("> "), PROTECTED.trim_end_matches('/'))).ok()
+        SubjectFilter::new(&format!("{}> {}/>", self.0.join("> "), PROTECTED.trim_end_matches('/'))).ok().filter(SubjectFilter::is_short)
     }
 
     /// Whether a copy has every key that the query can select.
