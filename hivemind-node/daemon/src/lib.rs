@@ -106,8 +106,10 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
 /// # Errors
 /// [`DaemonError`].
 pub async fn run(config: &Path) -> Result<(), DaemonError> {
-    let settings = EffectiveSettings::load(config)?.settings;
-    let log = LogHandle::start(settings.log).map_err(|source| DaemonError::System { resource: "threads", source })?;
+    let loaded = EffectiveSettings::load(config)?;
+    let log = LogHandle::start(loaded.settings.log).map_err(|source| DaemonError::System { resource: "threads", source })?;
+    loaded.log_warnings();
+    drop(loaded);
     let result = run_until_stopped(config, &log).await;
     log.flush().await;
     result

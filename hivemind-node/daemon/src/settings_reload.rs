@@ -141,6 +141,7 @@ impl RunningSettings {
             format!("{error}\nthe daemon keeps its former settings")
         })?;
         let (reloaded, after_restart) = (self.changes(&new), self.needs_restart(&new).join(", "));
+        new.log_warnings();
         log.set_level(new.settings.log.level);
         node.set_commands(new.settings.commands.to_commands());
         (self.settings.log.level, self.settings.restart_grace) = (new.settings.log.level, new.settings.restart_grace);

@@ -39,8 +39,5 @@ impl FileContent {
 /// Whether a path names a host file: `*.toml`, except hidden files and the backups of editors
 /// (`web1.toml~`, `.web1.toml.swp`, `#web1.toml#`).
 pub fn is_host_file(path: &Path) -> bool {
-    let Some(name) = path.file_name().map(|name| name.to_string_lossy()) else {
-        return false;
-    };
-    !name.starts_with(['.', '#']) && name.len() > ".toml".len() && name.ends_with(".toml")
+    hivemind_toml_reader::is_toml_file(path) && !path.file_name().unwrap_or_default().as_encoded_bytes().starts_with(b"#")
 }

@@ -40,7 +40,7 @@ fn name_conflicts(change: &FolderChange) -> Vec<(&str, &str, &str)> {
 
 #[test]
 fn hidden_files_and_editor_backups_are_not_host_files() {
-    for name in ["web1.toml", "hosts.d/Web 1.toml"] {
+    for name in ["web1.toml", "hosts.d/Web 1.toml", "WEB1.TOML"] {
         assert!(is_host_file(Path::new(name)), "{name}");
     }
     for name in

@@ -139,7 +139,7 @@ pub struct ServiceArgs {
     /// What clients get if the checks of all instances fail: all or empty. Default: all, but empty with --id
     #[arg(long, value_name = "all|empty")]
     pub when_all_fail: Option<String>,
-    /// Health check: a URL with http://, https:// or tcp://; repeatable
+    /// Health check: a URL with http://, https://, grpc://, grpcs:// or tcp://; repeatable
     #[arg(long, value_name = "URL")]
     pub check: Vec<String>,
     /// The service reports itself, at least once in this time
@@ -166,7 +166,13 @@ pub struct ServiceArgs {
     /// Header of the request, such as 'Host: www.example.org'; repeatable
     #[arg(long = "check-header", value_name = "NAME: VALUE", requires = "check", value_parser = parse_header)]
     pub check_headers: Vec<(String, String)>,
-    /// Accept any certificate of an https:// server
+    /// Body of the request
+    #[arg(long, value_name = "TEXT", requires = "check")]
+    pub check_request_body: Option<String>,
+    /// Follow redirects, and pass only with a status from 200 to 299
+    #[arg(long, requires = "check")]
+    pub check_follow_redirects: bool,
+    /// Accept any certificate of an https:// or grpcs:// server
     #[arg(long)]
     pub check_any_certificate: bool,
     /// Health check: a program, by its absolute path, with its arguments
@@ -213,6 +219,8 @@ fn keys(args: &ServiceArgs) -> Value {
         "check_body": args.check_body,
         "check_method": args.check_method,
         "check_headers": table(&args.check_headers),
+        "check_request_body": args.check_request_body,
+        "check_follow_redirects": args.check_follow_redirects.then_some(true),
         "check_verify": args.check_any_certificate.then_some(false),
     });
     let checks: Vec<String> = args.check.iter().cloned().chain(args.check_ttl.map(|seconds| format!("{seconds}s"))).collect();
@@ -291,7 +299,7 @@ fn parse_header(text: &str) -> Result<(String, String), String> {
 }
 
 fn parse_reported_status(text: &str) -> Result<ReportedStatus, String> {
-    match text {
+    match text.to_ascii_lowercase().as_str() {
         "passing" => Ok(ReportedStatus::Passing),
         "warning" => Ok(ReportedStatus::Warning),
         "failing" => Ok(ReportedStatus::Failing),

@@ -15,6 +15,9 @@ const PATH: &str = "/api/v1/host/settings";
 /// Asks the daemon, because it may have other environment variables than the tool. Without a daemon, reads the files.
 pub(crate) async fn show(server: &ServerArgs, only: Option<&str>, printer: &Printer) -> Result<(), CliError> {
     let own = EffectiveSettings::load(&server.config);
+    for warning in own.iter().filter(|_| !server.is_remote()).flat_map(EffectiveSettings::warnings) {
+        printer.note(&warning);
+    }
     let is_remote = server.is_remote() || own.as_ref().is_err_and(|error| error.is_missing());
     let mut all: DaemonSettings = match own {
         _ if is_remote => ApiClient::new(server, printer)?.get(PATH).await?,

@@ -62,7 +62,8 @@ impl Assignment {
                     Vec::from_iter(ROLES.iter().map(RoleDescriptor::name)).join(", ")
                 )),
             };
-            return text.split(',').map(str::trim).filter(|name| !name.is_empty()).map(role).collect();
+            let names = SettingValue::parse(text, Some(&SettingValue::List(Vec::new()))).texts()?;
+            return names.iter().map(|name| role(&name.to_ascii_lowercase())).collect();
         }
         let paths = schema::paths();
         match paths.iter().find(|path| variable_of(path) == name) {
@@ -85,6 +86,7 @@ impl FromStr for Assignment {
     /// Parses `SETTING=VALUE`. The setting of a role needs no `roles.` before it.
     fn from_str(text: &str) -> Result<Self, String> {
         let (name, value) = text.split_once('=').ok_or("write SETTING=VALUE, for example labels=edge,rack=a7")?;
+        let name = name.trim();
         let paths = schema::paths();
         match paths.iter().find(|path| *path == name || path.strip_prefix("roles.") == Some(name)) {
             Some(path) => Ok(Assignment::parse(path, value)),

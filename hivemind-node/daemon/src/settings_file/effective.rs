@@ -102,6 +102,18 @@ impl EffectiveSettings {
         })
     }
 
+    /// What is valid, but probably a mistake, and what to do about it.
+    pub fn warnings(&self) -> Vec<String> {
+        self.sources.warnings()
+    }
+
+    /// Writes the [`warnings`](Self::warnings) to the log.
+    pub(crate) fn log_warnings(&self) {
+        for warning in self.warnings() {
+            tracing::warn!("check the settings: {warning}");
+        }
+    }
+
     /// Fails if the name or an address is missing.
     ///
     /// # Errors

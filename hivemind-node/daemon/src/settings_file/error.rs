@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
+use hivemind_core::text_file::is_invisible;
 use thiserror::Error;
 
 /// A setting that is not valid, with its place in the file.
@@ -22,11 +23,20 @@ impl fmt::Display for InvalidSetting {
             write!(f, "{}: ", self.line)?;
         }
         if !self.key.is_empty() {
-            write!(f, "{}: ", self.key)?;
+            write_visibly(f, &self.key)?;
+            f.write_str(": ")?;
         }
-        // Control characters from the file could forge further lines of a log.
-        self.problem.chars().try_for_each(|c| if c.is_control() { write!(f, "{}", c.escape_debug()) } else { write!(f, "{c}") })
+        write_visibly(f, &self.problem)
     }
+}
+
+/// Control characters from a file could forge further lines of a log, and invisible ones would make a wrong value look right.
+fn write_visibly(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
+    text.chars().try_for_each(|c| match c {
+        _ if c.is_control() => write!(f, "{}", c.escape_debug()),
+        _ if is_invisible(c) => write!(f, "{}", c.escape_unicode()),
+        _ => write!(f, "{c}"),
+    })
 }
 
 /// Why settings could not be loaded. Nothing was started.

@@ -12,6 +12,7 @@ use std::{fs, io};
 use hivemind_atomic_file::read_text;
 use hivemind_core::role::SettingValue;
 use hivemind_runtime::Seed;
+use hivemind_toml_reader::is_toml_file;
 
 use super::assignment::{Assignment, VARIABLE_PREFIX};
 use super::error::SettingsFileError;
@@ -24,6 +25,8 @@ use super::toml_document::SettingsDocument;
 pub(super) const KEPT_FILE: &str = "settings.toml";
 /// The folder with further settings files, beside `node.toml`.
 const FOLDER: &str = "conf.d";
+/// The ends of the names of files in that folder that look like settings, but are not read.
+const MISTAKEN_ENDINGS: [&str; 8] = [".toml.txt", ".tml", ".conf", ".ini", ".json", ".hcl", ".yaml", ".yml"];
 /// The container image sets this variable, because only its data folder is in a volume.
 const VOLUME_VARIABLE: &str = "HIVEMIND_OPTIONS_IN_DATA_DIR";
 /// The origin of options.
@@ -36,6 +39,10 @@ pub struct SettingsSources {
     files: Vec<(PathBuf, String)>,
     /// Each with the name of its variable, or [`OPTIONS`].
     overrides: Vec<(String, Assignment)>,
+    /// The files in `conf.d` that are not read, although they look like settings.
+    mistaken_files: Vec<PathBuf>,
+    /// The names of the variables that have no text.
+    empty_variables: BTreeSet<String>,
     /// Members of the cluster. The default address is the one on the way to them.
     pub peers: Vec<SocketAddr>,
 }
@@ -71,20 +78,45 @@ impl SettingsSources {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(source) => errors.push(SettingsFileError::Unreadable { path: config.to_owned(), source }),
         }
-        for path in further_files(&config.with_file_name(FOLDER)).map_err(|error| errors.push(error)).unwrap_or_default() {
+        let further = files_in(&config.with_file_name(FOLDER)).map_err(|error| errors.push(error)).unwrap_or_default();
+        let mistaken_files = further.iter().filter(|path| is_mistaken(path)).cloned().collect();
+        for path in further.into_iter().filter(|path| is_toml_file(path)) {
             match read_text(&path) {
                 Ok(text) => files.push((path, text)),
                 Err(error) => errors.push(unreadable(&path, &error)),
             }
         }
         let variables: BTreeSet<_> = std::env::vars_os().filter_map(|(name, text)| Some((name.into_string().ok()?, text))).collect();
+        let mut empty_variables = BTreeSet::new();
         for (name, text) in variables.iter().filter(|(name, _)| name.starts_with(VARIABLE_PREFIX)) {
+            if text.as_encoded_bytes().trim_ascii().is_empty() {
+                empty_variables.insert(name.clone());
+            }
             match text.to_str().ok_or_else(|| "it is not UTF-8".to_owned()).and_then(|text| Assignment::of_variable(name, text)) {
                 Ok(assignments) => overrides.extend(assignments.into_iter().map(|assignment| (name.clone(), assignment))),
                 Err(problem) => errors.push(SettingsFileError::about(Path::new(name), problem)),
             }
         }
-        (SettingsSources { config: config.to_owned(), files, overrides, peers: Vec::new() }, errors)
+        (SettingsSources { config: config.to_owned(), files, overrides, mistaken_files, empty_variables, peers: Vec::new() }, errors)
+    }
+
+    /// What is valid, but probably a mistake, and what to do about it.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let ignored =
+            |path: &PathBuf| format!("{} is not read, because its name does not end with .toml; rename or remove it", path.display());
+        let mut warnings: Vec<String> = self.mistaken_files.iter().map(ignored).collect();
+        // A shell or a container file passes an empty text for a variable of its own that is not set.
+        let of_files = SettingsSources { overrides: Vec::new(), ..self.clone() }.document().0;
+        for (variable, Assignment { path, value }) in self.overrides.iter().filter(|(origin, _)| self.empty_variables.contains(origin)) {
+            let Some(replaced) = of_files.peek(path, |value| Ok(value.clone())) else { continue };
+            if value.as_ref() != Some(&replaced) {
+                let empty = if matches!(replaced, SettingValue::List(_)) { "[]" } else { "\"\"" };
+                warnings.push(format!(
+                    "{variable} is empty, and so `{path}` is empty in place of {replaced}; remove the variable, or set it to {empty} if that is intended"
+                ));
+            }
+        }
+        warnings
     }
 
     /// The path of `node.toml`.
@@ -168,13 +200,16 @@ fn unreadable(path: &Path, error: &io::Error) -> SettingsFileError {
     SettingsFileError::about(path, format!("cannot read it: {error}; repair or remove it"))
 }
 
-/// The settings files in a folder, by name. Editors leave hidden files there.
-fn further_files(folder: &Path) -> Result<BTreeSet<PathBuf>, SettingsFileError> {
+/// The files in a folder, by name.
+fn files_in(folder: &Path) -> Result<BTreeSet<PathBuf>, SettingsFileError> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
         entries => entries.map_err(|error| unreadable(folder, &error))?,
     };
-    let is_settings =
-        |entry: &fs::DirEntry| entry.file_name().to_str().is_some_and(|name| name.ends_with(".toml") && !name.starts_with('.'));
-    Ok(entries.flatten().filter(is_settings).map(|entry| entry.path()).collect())
+    Ok(entries.flatten().map(|entry| entry.path()).collect())
+}
+
+fn is_mistaken(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    !name.starts_with('.') && MISTAKEN_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }

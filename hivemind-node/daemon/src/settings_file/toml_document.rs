@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use hivemind_api::model::DaemonSetting;
 use hivemind_core::role::{RoleSettings, SettingError, SettingValue};
-use hivemind_toml_reader::{entries, key_path, line_and_column};
+use hivemind_toml_reader::{entries, key_path, line_and_column, syntax_message};
 use toml::de::{DeTable, DeValue};
 
 use super::assignment::Assignment;
@@ -57,9 +57,10 @@ impl SettingsDocument {
         for (start, end) in bounds.iter().zip(&bounds[1..]) {
             let origin_of = |offset: usize| Origin(path.to_owned(), line_and_column(text, start + offset).0);
             let (content, errors) = DeTable::parse_recoverable(&text[*start..*end]);
-            if let Some(error) = errors.first() {
-                let line = origin_of(error.span().map_or(0, |span| span.start)).1;
-                let invalid = InvalidSetting { line, key: String::new(), problem: format!("invalid TOML: {}", error.message()) };
+            let offset_of = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
+            if let Some(error) = errors.iter().min_by_key(|error| offset_of(error)) {
+                let problem = format!("invalid TOML: {}", syntax_message(text, start + offset_of(error), error.message()));
+                let invalid = InvalidSetting { line: origin_of(offset_of(error)).1, key: String::new(), problem };
                 self.syntax_error.get_or_insert((path.to_owned(), invalid));
             }
             let mut content = content.into_inner();
@@ -206,11 +207,11 @@ impl SettingsDocument {
         self.get(path, read)
     }
 
-    /// The value that belongs to one of the given words.
+    /// The value that belongs to one of the given words, in any letter case.
     pub(super) fn one_of<T: Copy>(&mut self, path: &str, choices: &[(&str, T)]) -> Option<T> {
         self.get(path, |value| {
             let text = value.text(&format!("{:?}", choices.first().map_or("", |(word, _)| word)))?;
-            let chosen = choices.iter().find(|(word, _)| *word == text).map(|(_, value)| *value);
+            let chosen = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text.trim())).map(|(_, value)| *value);
             chosen.ok_or_else(|| {
                 let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
                 let shown: String = text.chars().take(32).collect();

@@ -1,6 +1,9 @@
 //! Finds the positions, the unknown keys and the suggestions for errors in host files and in `node.toml`.
 
+use std::path::Path;
+
 use hivemind_sections::spelling::closest_match;
+use hivemind_types::text_file::lookalike_advice;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -40,4 +43,16 @@ pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
     let before = &text[..end];
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
     (before.matches('\n').count() + 1, before[line_start..].chars().count() + 1)
+}
+
+/// The message for a syntax error at a byte offset in `text`. It names a character in that line that only looks like a plain one.
+pub fn syntax_message(text: &str, offset: usize, message: &str) -> String {
+    let line = text.split('\n').nth(line_and_column(text, offset).0 - 1).unwrap_or_default();
+    lookalike_advice(line).unwrap_or_else(|| message.to_owned())
+}
+
+/// Whether a file in a folder of TOML files is one of them: `*.toml` in any letter case, unless it is hidden, as the files of editors are.
+pub fn is_toml_file(path: &Path) -> bool {
+    let is_hidden = path.file_name().is_none_or(|name| name.as_encoded_bytes().starts_with(b"."));
+    !is_hidden && path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
 }
