@@ -236,6 +236,9 @@ pub struct ListedInstance {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub withheld_addresses: Vec<IpAddr>,
+    /// The labels of its host: `rack=a7` has the name `rack`, and `edge` an empty value. Missing if there are none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
 }
 
 impl From<InstanceDetail> for ListedInstance {
@@ -249,6 +252,7 @@ impl From<InstanceDetail> for ListedInstance {
             site: None,
             distance: None,
             withheld_addresses: Vec::new(),
+            labels: BTreeMap::new(),
         }
     }
 }

@@ -1,4 +1,6 @@
-//! Adds the site of a host to the released types.
+//! Adds the site and the labels of a host to the released types.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -16,11 +18,20 @@ pub struct Located<T> {
     /// Whether the host has no contact with a majority of the voters. It may still work in its site. Missing if false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cut_off: bool,
+    /// The labels of the host: `rack=a7` has the name `rack`, and `edge` an empty value. Missing if this node knows none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
 }
 
 impl<T> Located<T> {
     /// The item with these fields.
     pub fn new(item: T, site: Option<&str>, cut_off: bool) -> Self {
-        Located { item, site: site.map(str::to_owned), cut_off }
+        Located { item, site: site.map(str::to_owned), cut_off, labels: BTreeMap::new() }
+    }
+
+    /// The same with the labels of the host.
+    #[must_use]
+    pub fn with_labels(self, labels: BTreeMap<String, String>) -> Self {
+        Located { labels, ..self }
     }
 }

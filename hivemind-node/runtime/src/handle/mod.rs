@@ -307,6 +307,11 @@ impl NodeHandle {
         self.commands.send_replace(commands);
     }
 
+    /// The [labels](Commands::labels) that this node has now.
+    pub fn labels(&self) -> Vec<String> {
+        self.commands.borrow().labels.clone()
+    }
+
     /// [`NodeHandle::propose_operation`] for a [`Command`].
     pub async fn propose(&self, command: Command) -> Outcome {
         self.propose_operation(command.into()).await

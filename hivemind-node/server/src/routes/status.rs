@@ -58,7 +58,10 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let site = member.and_then(|member| member.site());
     let is_cut_off = site.is_some() && machine.condition.degraded;
-    let response = response::json(&Located::new(body, site, is_cut_off));
+    // Only the role `host` publishes the labels, but each node knows its own.
+    let mut own = hivemind_sections::catalog::HostServices::default();
+    own.labels = app.handle.labels();
+    let response = response::json(&Located::new(body, site, is_cut_off).with_labels(own.label_values()));
     Ok(match view {
         Some(view) => response::with_view_headers(app, &view, response),
         None => response,

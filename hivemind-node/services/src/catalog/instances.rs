@@ -12,7 +12,7 @@ use hivemind_core::view::View;
 use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent};
 use hivemind_sections::{Health, HealthStatus};
 
-use super::members::state;
+use super::members::{labels_of, state};
 
 /// An instance that is not compared with the others of its service yet.
 pub(super) struct Candidate {
@@ -74,6 +74,7 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
     listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());
     listed.host_name = found.host_name.map(str::to_owned);
     listed.site.clone_from(&host.placement.site);
+    listed.labels = labels_of(host);
     listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);
     listed.withheld_addresses = found.withheld_addresses;
     Candidate { key, readiness, listed }

@@ -1,11 +1,13 @@
 //! Members as the API shows them.
 
+use std::collections::BTreeMap;
+
 use hivemind_api::model::{self, Located, Member, MemberState};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_sections::catalog::is_absent;
+use hivemind_sections::catalog::{CatalogHost, is_absent};
 
 /// Converts a voting status to the type of the API.
 pub fn voting_status(status: VotingStatus) -> model::VotingStatus {
@@ -31,10 +33,16 @@ pub fn state(view: &View, node: NodeId) -> MemberState {
     }
 }
 
-/// Like [`member_json`], with the site. A member is not cut off for the hosts of its own site.
+/// Like [`member_json`], with the site and the labels. A member is not cut off for the hosts of its own site.
 pub fn located_member(view: &View, member: &MemberInfo) -> Located<Member> {
     let is_cut_off = view.cluster_state.is_cut_off(member.node) && view.has_failed(member.node);
-    Located::new(member_json(view, member), member.site(), is_cut_off)
+    let host = CatalogHost::of(view, member.node).or_else(|| CatalogHost::last_known(view, member.node));
+    Located::new(member_json(view, member), member.site(), is_cut_off).with_labels(host.as_ref().map(labels_of).unwrap_or_default())
+}
+
+/// The labels that a member publishes, or the metadata of a host outside the cluster.
+pub(super) fn labels_of(host: &CatalogHost) -> BTreeMap<String, String> {
+    host.outside_node.as_ref().map_or_else(|| host.services.label_values(), |node| node.meta.clone())
 }
 
 /// Converts a member to the type of the API.

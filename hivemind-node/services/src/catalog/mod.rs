@@ -180,10 +180,10 @@ impl Catalog {
         let mut added = BTreeMap::new();
         for &node in nodes {
             if let Some(member) = self.view.member(node) {
-                let Located { item, cut_off, .. } = located_member(&self.view, member);
+                let Located { item, cut_off, labels, .. } = located_member(&self.view, member);
                 let item = Arc::new(item);
                 self.members.insert(member.name.to_string(), Arc::clone(&item));
-                self.located.insert(member.name.to_string(), Arc::new(Located::new(item, member.site(), cut_off)));
+                self.located.insert(member.name.to_string(), Arc::new(Located::new(item, member.site(), cut_off).with_labels(labels)));
             }
             self.with_down.extend(instances::of_down_host(viewpoint, node));
             for candidate in instances::of_host(viewpoint, node) {
