@@ -20,6 +20,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use super::credential_file::CredentialFile;
 use super::server_address::{ServerArgs, explain, find_address};
 use crate::error::CliError;
 use crate::legacy_names::{decline_former_names, note_former_names};
@@ -66,9 +67,10 @@ pub(crate) struct Found<T> {
 }
 
 /// A client for one node.
+#[derive(Clone)]
 pub(crate) struct ApiClient {
     endpoint: Arc<Endpoint>,
-    credential: Option<String>,
+    credential: Option<Arc<CredentialFile>>,
     /// Whether to keep control characters in responses: JSON output escapes them itself.
     keeps_controls: bool,
     region: Option<RegionName>,
@@ -78,7 +80,7 @@ impl ApiClient {
     /// A client for the node that the arguments, the environment or the settings file name, in this order.
     pub(crate) fn new(args: &ServerArgs, printer: &Printer) -> Result<Self, CliError> {
         let file = args.credential_file.clone().or_else(|| std::env::var_os("HIVEMIND_CREDENTIAL_FILE").map(PathBuf::from));
-        let credential = file.map(|file| read_credential(&file)).transpose()?;
+        let credential = file.map(CredentialFile::open).transpose()?.map(Arc::new);
         Ok(ApiClient {
             endpoint: Endpoint::new(find_address(args, printer)?).into(),
             credential,
@@ -109,13 +111,18 @@ impl ApiClient {
 
     /// The client of the library, for the same node, credential and region.
     pub(crate) fn library(&self) -> Result<RegionClient, CliError> {
-        let http = HttpClient::of_endpoint(Arc::clone(&self.endpoint), self.credential.as_deref());
+        let http = HttpClient::of_endpoint(Arc::clone(&self.endpoint), self.secret().as_deref());
         let region = self.region.as_ref().map_or(RegionName::GLOBAL, RegionName::as_str);
         Ok(http.map_err(|error| CliError::Usage(error.to_string()))?.region(region))
     }
 
     pub(crate) fn has_credential(&self) -> bool {
         self.credential.is_some()
+    }
+
+    /// The secret that the next request sends.
+    pub(crate) fn secret(&self) -> Option<String> {
+        self.credential.as_deref().map(CredentialFile::secret)
     }
 
     /// Whether a path has anything. Other errors are left to the request that reads it.
@@ -126,6 +133,16 @@ impl ApiClient {
     /// Sends a GET request.
     pub(crate) async fn get<T: DeserializeOwned + Send>(&self, path: &str) -> Result<T, CliError> {
         self.fetch(get_request(path, JSON), Effect::Nothing).await
+    }
+
+    /// Gets what the node knows itself, without a request to another one. `None` if it does not know the object.
+    pub(crate) async fn find_locally<T: DeserializeOwned + Send>(&self, path: &str) -> Result<Option<T>, CliError> {
+        let response = self.send(ApiRequest::new(Method::GET, path.to_owned()), LIMITS, None).await?;
+        if response.status == StatusCode::NOT_FOUND {
+            return Ok(None);
+        }
+        let body = self.expect_ok(response).await?.read().await;
+        body.and_then(|body| parse(&body, self.keeps_controls)).map(Some).map_err(|error| self.invalid_response(&error, None))
     }
 
     /// Sends a POST request.
@@ -195,6 +212,13 @@ impl ApiClient {
     /// Like [`get_records`](Self::get_records), but texts keep their control characters.
     pub(crate) async fn get_exact_records<T: DeserializeOwned + Send>(&self, path: &str) -> Result<T, CliError> {
         parse(&self.get_content(path, JSON).await?, true).map_err(|error| self.invalid_response(&error, None))
+    }
+
+    /// Like [`get_exact_records`](Self::get_exact_records), but never from a copy that may be old: a change depends on the answer.
+    pub(crate) async fn get_current_records<T: DeserializeOwned + Send>(&self, path: &str) -> Result<T, CliError> {
+        let _progress = self.progress();
+        let response = self.expect_ok(self.send(get_request(path, JSON), LIMITS, None).await?).await?;
+        response.read().await.and_then(|body| parse(&body, true)).map_err(|error| self.invalid_response(&error, None))
     }
 
     /// Gets records in this media type. If no voter answers, gets those that the node has copied, and says so.
@@ -307,7 +331,7 @@ impl ApiClient {
             request.path = with_parameter(&request.path, &format!("region={region}"));
         }
         decline_former_names(&mut request.headers);
-        let authorization = self.credential.as_ref().map(|secret| HeaderValue::from_str(&format!("Bearer {secret}")));
+        let authorization = self.secret().map(|secret| HeaderValue::from_str(&format!("Bearer {secret}")));
         let authorization = authorization.transpose().map_err(|error| CliError::Usage(error.to_string()))?;
         let sent = self.endpoint.send_patiently(&request, authorization.as_ref(), limits).await;
         sent.inspect(|response| note_former_names(&response.headers)).map_err(|error| match &error {
@@ -456,13 +480,6 @@ pub(crate) fn random_id() -> Result<u128, CliError> {
 /// Whether the node answers only after a change. Then a late response is normal.
 fn asks_to_wait(path: &str) -> bool {
     path.split(['?', '&']).skip(1).any(|parameter| parameter.starts_with("wait=") && parameter != "wait=0s")
-}
-
-fn read_credential(file: &Path) -> Result<String, CliError> {
-    let text = hivemind_atomic_file::read_text(file)
-        .map_err(|error| CliError::Usage(format!("cannot read the credential file {}: {error}", file.display())))?;
-    // `hivemind init` prints the recovery key on a second line.
-    Ok(text.trim().lines().next().unwrap_or_default().trim().to_owned())
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! How the commands reach a node.
 
 pub(crate) mod client;
+mod credential_file;
 pub(crate) mod event_follower;
 pub(crate) mod lite;
 pub(crate) mod pagination;

@@ -23,11 +23,16 @@ pub(crate) fn confirm(is_confirmed: bool, printer: &Printer) -> Result<(), CliEr
 
 /// Says what will happen, and asks for confirmation, but only at a terminal: scripts have always run the command without a question.
 pub(crate) fn confirm_at_terminal(is_confirmed: bool, effect: &str, printer: &Printer) -> Result<(), CliError> {
-    if is_confirmed || !io::stdin().is_terminal() || !io::stdout().is_terminal() {
+    if is_confirmed || !is_at_terminal() {
         return Ok(());
     }
     printer.note(effect);
     confirm(false, printer)
+}
+
+/// Whether a person types the input and reads the output.
+pub(crate) fn is_at_terminal() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
 /// Reads the recovery key from a file, or asks for it. `None` if the user continues without it.

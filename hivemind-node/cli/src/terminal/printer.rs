@@ -134,6 +134,19 @@ fn shows_colors() -> bool {
     *SHOWS_COLORS.get_or_init(|| io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()))
 }
 
+/// Standard output, for data that is useless unless it is complete. A reader that is gone is an error.
+pub(crate) struct WholeOutput;
+
+impl io::Write for WholeOutput {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if write_stdout(bytes)? { Ok(bytes.len()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Writes lines to standard error, without control characters other than newlines.
 pub(crate) fn write_stderr(text: &str) {
     // A closed standard error is not worth a failure.

@@ -59,7 +59,7 @@ pub(crate) const AFTER_KEY: Field<Option<Subject>> = Field {
     parameter: Parameter::in_query(
         "after",
         "The value of `next` from the previous page.",
-        &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+$"), MaxLength(512)],
+        &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+$"), MaxLength(Subject::MAX_LEN)],
     ),
     parse: |text| Subject::new(text).map(Some).map_err(because),
     default: || None,
@@ -98,8 +98,14 @@ pub(crate) const PORT: Field<u16> = Field {
 };
 
 pub(crate) const PREFIX: Field<String> = Field {
-    parameter: Parameter::in_query("prefix", "Only keys that start with this text, such as `settings/`.", &[MaxLength(512)]),
+    parameter: Parameter::in_query("prefix", "Only keys that start with this text, such as `settings/`.", &[MaxLength(Subject::MAX_LEN)]),
     parse: prefix,
+    default: String::new,
+};
+
+pub(crate) const ONE_KEY: Field<String> = Field {
+    parameter: Parameter::in_query("key", "Only this key, in place of `prefix`. With `revision`, also each version in its history.", &[]),
+    parse: |text| Ok(text.to_owned()),
     default: String::new,
 };
 
@@ -162,7 +168,7 @@ pub(crate) const FILTER: Field<SubjectFilter> = Field {
     parameter: Parameter::in_query(
         "filter",
         "Only these subjects. `*` stands for one part, and a final `>` for all remaining ones: `eu.>`. Spaces separate several filters.",
-        &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+( [^\s\x00-\x1f\x7f-\x9f]+)*$"), MaxLength(512), DefaultText(">")],
+        &[Pattern(r"^[^\s\x00-\x1f\x7f-\x9f]+( [^\s\x00-\x1f\x7f-\x9f]+)*$"), MaxLength(Subject::MAX_LEN), DefaultText(">")],
     ),
     parse: filter,
     default: SubjectFilter::all,

@@ -1,10 +1,12 @@
 //! `hivemind kv`: reads and writes key-value data.
 
+mod bulk_deletion;
 mod key_names;
 mod protection;
 mod purge;
 mod transaction;
 mod transfer;
+mod unchanged_keys;
 mod versions;
 
 use std::io::Read as _;
@@ -14,18 +16,19 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::key_escape::{stored_key, stored_prefix};
-use hivemind_api::model::{DeletedKeys, KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
+use hivemind_api::model::{KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
-use hivemind_client::later::PROTECTED;
 use hivemind_client::routes::{self, Route};
 use hivemind_client::{ApiRequest, ServerSentEvent};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{DEFAULT_TABLE, MAX_BODY_BYTES, StreamName};
+use serde_json::json;
 
 pub(crate) use self::key_names::restore_key;
 use self::key_names::with_written_key;
-use self::protection::{listed, note_left_out};
+use self::protection::note_left_out;
+pub(crate) use self::protection::{is_in_path, listed};
 use super::record_output::{print_received, record_line, value_text};
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::{follow, stream_keys};
@@ -87,7 +90,9 @@ Example:
         prefix: String,
     },
     /// Delete a key, or all with a prefix. Exit status 1 if a single key does not exist
-    #[command(after_help = "Example:\n  hivemind kv delete settings/colour\n  hivemind kv delete --prefix settings/")]
+    #[command(
+        after_help = "Example:\n  hivemind kv delete settings/colour\n  hivemind kv delete --prefix settings/ --dry-run\n  hivemind kv delete --prefix settings/"
+    )]
     Delete {
         /// Key
         #[arg(required_unless_present = "all")]
@@ -95,12 +100,18 @@ Example:
         /// Only if the key has this revision
         #[arg(long, value_name = "REVISION")]
         if_revision: Option<u64>,
-        /// Delete all keys that begin with KEY
+        /// Delete all keys that begin with KEY. `test` also selects `test2/`; write `test/` for the folder
         #[arg(long, conflicts_with = "if_revision")]
         prefix: bool,
         /// Delete all keys of the table
         #[arg(long, conflicts_with_all = ["key", "if_revision", "prefix"])]
         all: bool,
+        /// Only print the keys that would be deleted
+        #[arg(long, conflicts_with = "if_revision")]
+        dry_run: bool,
+        /// Do not ask before many keys are deleted. It asks only on a terminal
+        #[arg(long)]
+        yes: bool,
     },
     /// Delete a key, and erase all its values from the history and the disks. Also for a key that is deleted already
     #[command(after_help = "Example:\n  hivemind kv purge secrets/db/password")]
@@ -119,7 +130,7 @@ Example:
     Rollback {
         /// Key
         key: String,
-        /// The revision of the value. Default: the one before the present one
+        /// The revision of the value. Default: the last one that differs from the present one
         #[arg(long, value_name = "REVISION")]
         to: Option<u64>,
     },
@@ -130,7 +141,7 @@ Example:
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
     },
-    /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay
+    /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay, and equal ones keep their revisions
     #[command(after_help = "Example:\n  hivemind kv import settings.json")]
     Import {
         /// File, or `-` for standard input
@@ -171,8 +182,10 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
         KvSubcommand::Create { key, value, ttl } => keys.put(key, value, *ttl, Some(0), printer).await,
         KvSubcommand::Get { key } => keys.get(key, printer).await.map_err(|error| with_written_key(error, key)),
         KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
+        KvSubcommand::Delete { key: Some(key), prefix: false, dry_run: true, .. } => keys.preview_deletion(key, printer).await,
         KvSubcommand::Delete { key: Some(key), prefix: false, if_revision, .. } => keys.delete(key, *if_revision, printer).await,
-        KvSubcommand::Delete { key: prefix, .. } => keys.delete_many(prefix.as_deref(), printer).await,
+        KvSubcommand::Delete { key: prefix, dry_run: true, .. } => keys.preview_many(prefix.as_deref(), printer).await,
+        KvSubcommand::Delete { key: prefix, yes, .. } => keys.delete_many(prefix.as_deref(), *yes, printer).await,
         KvSubcommand::Purge { key } => keys.purge(key, printer).await,
         KvSubcommand::History { key } => keys.history(key, printer).await,
         KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
@@ -278,34 +291,11 @@ impl Table {
         .await
     }
 
-    /// Deletes the keys with a prefix. `None`: all keys.
-    async fn delete_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
-        let selection = match prefix {
-            Some("") => return Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
-            Some(prefix) => routes::keys(&self.name).with("prefix", self.checked_prefix(prefix).await?),
-            None => routes::keys(&self.name).with("filter", ">"),
-        };
-        let request = selection.delete();
-        let mut count = 0;
-        let mut all = loop {
-            let deleted: Result<Permitted<DeletedKeys>, _> = self.client.write(request.clone()).await;
-            if deleted.is_err() && count > 0 {
-                printer.note(&format!("{count} keys were deleted before this error"));
-            }
-            let deleted = deleted?;
-            count += deleted.answer.count;
-            if !deleted.answer.more {
-                break deleted;
-            }
-        };
-        all.answer.count = count;
-        note_left_out(all.left_out.as_ref(), printer);
-        if PROTECTED.starts_with(prefix.unwrap_or_default())
-            && let Ok(paths @ [_, ..]) = self.protected_paths("").await.as_deref()
-        {
-            printer.note(&format!("these paths stay protected: {}", listed(paths)));
-        }
-        printer.result(&all, |_| format!("deleted {count} {}\n", if count == 1 { "key" } else { "keys" }))
+    /// Says what [`delete`](Self::delete) would do.
+    async fn preview_deletion(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
+        let found = self.client.get_current_records::<Record>(&self.path(&stored_key(key))).await;
+        found.map_err(|error| with_written_key(error, key))?;
+        printer.data(&json!({ "keys": [key], "count": 1 }), |_| format!("would delete {key}\n"))
     }
 
     async fn delete(&self, key: &str, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
@@ -316,6 +306,11 @@ impl Table {
 
     async fn write(&self, request: ApiRequest, body: Vec<u8>, expected: Option<u64>) -> Result<Written, CliError> {
         self.client.write(request.content("application/octet-stream", body).if_revision(expected)).await
+    }
+
+    /// Gives the key with this revision a lifetime. It keeps the revision.
+    async fn renew(&self, stored: &str, revision: u64, lifetime: Duration) -> Result<Written, CliError> {
+        self.client.write(routes::renew_key(&self.name, stored).with_ttl(lifetime).post().if_revision(Some(revision))).await
     }
 
     async fn transact(&self, steps: Vec<StepBody>) -> Result<KeyEntries, CliError> {

@@ -13,9 +13,14 @@ use crate::terminal::printer::Printer;
 /// The maximum number of paths that a note names.
 const MAX_NAMED: usize = 10;
 
-pub(super) fn listed(paths: &[String]) -> String {
+pub(crate) fn listed(paths: &[String]) -> String {
     let named = Printable(&paths[..paths.len().min(MAX_NAMED)].join(", ")).to_string();
     if paths.len() > MAX_NAMED { format!("{named} and {} more", paths.len() - MAX_NAMED) } else { named }
+}
+
+/// Whether a key is a path, or is below it.
+pub(crate) fn is_in_path(key: &str, path: &str) -> bool {
+    key.len() >= path.len() && prefix_meets_path(key, path)
 }
 
 pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
@@ -31,7 +36,7 @@ pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
 
 impl Table {
     /// The protected paths that can have keys with this prefix.
-    pub(super) async fn protected_paths(&self, prefix: &str) -> Result<Vec<String>, CliError> {
+    pub(crate) async fn protected_paths(&self, prefix: &str) -> Result<Vec<String>, CliError> {
         let first_page = routes::keys(&self.name).with("prefix", PROTECTED);
         let mut next = Some(first_page.clone());
         let mut paths = Vec::new();

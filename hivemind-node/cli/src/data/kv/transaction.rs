@@ -6,7 +6,7 @@ use hivemind_api::model::{KeyEntry, TransactionBody};
 use hivemind_api::text_table::table;
 use hivemind_core::printable::Printable;
 
-use super::transfer::read_text;
+use super::transfer::{parse_json, read_text};
 use super::{Table, restore_key};
 use crate::data::record_output::value_text;
 use crate::error::CliError;
@@ -26,7 +26,7 @@ Example:
 
 impl Table {
     pub(super) async fn transaction(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
-        let parsed = read_text(file).and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()));
+        let parsed = read_text(file).and_then(|text| parse_json(&text));
         let TransactionBody { mut steps } =
             parsed.map_err(|reason| CliError::Usage(format!("cannot read {}: {reason}; --help shows the format", file.display())))?;
         for step in &mut steps {

@@ -8,18 +8,20 @@ use std::path::Path;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
-use hivemind_client::later::{MAX_STEPS, PROTECTED, prefix_meets_path};
-use hivemind_client::routes;
+use hivemind_client::later::{MAX_STEPS, PROTECTED};
+use hivemind_client::routes::{self, Route};
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 use hivemind_core::text_file;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::protection::listed;
+use super::protection::{is_in_path, listed};
+use super::unchanged_keys::ImportedKey;
 use super::{Table, content_of};
 use crate::error::CliError;
 use crate::system_clock::wall_time;
-use crate::terminal::printer::{Printer, json_text};
+use crate::terminal::printer::{Printer, counted, json_text};
 
 /// The maximum size of a file. It is read and checked as a whole, before anything is written.
 const MAX_FILE_BYTES: u64 = 1 << 30;
@@ -31,9 +33,9 @@ const MAX_TTL_S: u64 = 100 * 365 * 86_400;
 #[derive(Serialize, Deserialize)]
 struct Entry {
     key: String,
-    /// A number that only programs interpret.
+    /// A number that only programs interpret. Without it, a key keeps its flags.
     #[serde(default)]
-    flags: u64,
+    flags: Option<u64>,
     /// In Base64. `null` is an empty value, but the field must be there.
     #[serde(deserialize_with = "Option::deserialize")]
     value: Option<String>,
@@ -49,7 +51,7 @@ impl Entry {
         let ttl_s = record.expires_ms.map(|end| end.saturating_sub(wall_time().0).div_ceil(1_000).clamp(1, MAX_TTL_S));
         Ok(Entry {
             key: unescape(&record.subject),
-            flags: attributes.flags,
+            flags: Some(attributes.flags),
             value: Some(BASE64.encode(&content_of(record)?)),
             ttl_s,
             unknown: BTreeMap::new(),
@@ -57,18 +59,23 @@ impl Entry {
     }
 
     fn mark(path: &str) -> Entry {
-        Entry { key: unescape(&format!("{PROTECTED}{path}")), flags: 0, value: Some(String::new()), ttl_s: None, unknown: BTreeMap::new() }
+        Entry {
+            key: unescape(&format!("{PROTECTED}{path}")),
+            flags: Some(0),
+            value: Some(String::new()),
+            ttl_s: None,
+            unknown: BTreeMap::new(),
+        }
     }
 
-    /// The record, and its flags.
-    fn into_record(self) -> Result<(NewRecord, u64), String> {
+    fn into_key(self) -> Result<ImportedKey, String> {
         let Entry { key, flags, value, ttl_s, unknown: _ } = self;
         let invalid = |reason: String| format!("the key {key:?}: {reason}");
         let subject = stored_key(&key);
         Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
         // A protection has neither a value nor an end.
         if subject.starts_with(PROTECTED) {
-            return Ok((NewRecord { subject, ..NewRecord::default() }, 0));
+            return Ok(ImportedKey { record: NewRecord { subject, ..NewRecord::default() }, flags: None });
         }
         let content = BASE64.decode(value.as_deref().unwrap_or_default().as_bytes());
         if content.map_err(|error| invalid(format!("`value` is not Base64: {error}")))?.len() > MAX_BODY_BYTES {
@@ -77,7 +84,7 @@ impl Entry {
         if ttl_s.is_some_and(|ttl_s| !(1..=MAX_TTL_S).contains(&ttl_s)) {
             return Err(invalid(format!("`ttl_s` must be from 1 to {MAX_TTL_S}")));
         }
-        Ok((NewRecord { subject, base64: value, ttl_s, ..NewRecord::default() }, flags))
+        Ok(ImportedKey { record: NewRecord { subject, base64: value, ttl_s, ..NewRecord::default() }, flags })
     }
 }
 
@@ -93,44 +100,58 @@ pub(super) fn read_text(file: &Path) -> Result<String, String> {
     text_file::decode(&bytes).map(String::from).map_err(|error| error.to_string())
 }
 
-/// The records of a file, with their flags.
-fn read_records(file: &Path, printer: &Printer) -> Result<Vec<(NewRecord, u64)>, String> {
-    let entries: Vec<Entry> = serde_json::from_str(&read_text(file)?)
+/// Parses the JSON in a file. An error names a character that only looks like a plain one.
+pub(super) fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+    serde_json::from_str(text).map_err(|error| {
+        let line = text.lines().nth(error.line().saturating_sub(1)).filter(|_| !error.is_data());
+        match line.and_then(text_file::lookalike_advice) {
+            Some(advice) => format!("line {}: {advice}", error.line()),
+            None => error.to_string(),
+        }
+    })
+}
+
+fn read_keys(file: &Path, printer: &Printer) -> Result<Vec<ImportedKey>, String> {
+    let entries: Vec<Entry> = parse_json(&read_text(file)?)
         .map_err(|error| format!(r#"{error}; expected the output of `hivemind kv export`: [{{"key": "a", "value": "BASE64"}}]"#))?;
     let unknown: BTreeSet<_> = entries.iter().flat_map(|entry| entry.unknown.keys().cloned()).collect();
     if !unknown.is_empty() {
         printer.note(&format!("only key, value, flags and ttl_s are imported, and not these fields: {}", listed(&Vec::from_iter(unknown))));
     }
-    entries.into_iter().map(Entry::into_record).collect()
+    entries.into_iter().map(Entry::into_key).collect()
 }
 
-/// Splits records into requests. Those with flags need other requests than the rest.
-fn in_batches(records: Vec<(NewRecord, u64)>) -> Vec<Vec<(NewRecord, u64)>> {
-    let mut records = records.into_iter().peekable();
+/// Splits keys into requests. Those with flags need other requests than the rest.
+fn in_batches(keys: Vec<ImportedKey>) -> Vec<Vec<ImportedKey>> {
+    let mut keys = keys.into_iter().peekable();
     let mut batches = Vec::new();
-    while let Some(has_flags) = records.peek().map(|(_, flags)| *flags != 0) {
+    while let Some(has_flags) = keys.peek().map(|key| key.flags.is_some()) {
         let max = if has_flags { MAX_STEPS } else { BATCH.0 };
         let batch: &mut Vec<_> = batches.push_mut(Vec::new());
         let mut bytes = 0;
         while batch.len() < max
             && bytes < BATCH.1
-            && let Some((record, flags)) = records.next_if(|(_, flags)| (*flags != 0) == has_flags)
+            && let Some(key) = keys.next_if(|key| key.flags.is_some() == has_flags)
         {
-            bytes += 2 * record.subject.len() + record.base64.as_ref().map_or(0, String::len) + 128;
-            batch.push((record, flags));
+            bytes += 2 * key.record.subject.len() + key.record.base64.as_ref().map_or(0, String::len) + 128;
+            batch.push(key);
         }
     }
     batches
 }
 
 impl Table {
-    pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
-        let mut separator = "[\n";
-        // Without the feature `sessions`, keys have no flags.
-        let resource = match self.client.get::<KeyEntries>(&routes::entries(&self.name).with("prefix", '/')).await {
+    /// The route that lists keys with their flags. Without the feature `sessions`, keys have none.
+    pub(super) async fn keys_with_flags(&self) -> Route {
+        match self.client.get::<KeyEntries>(&routes::entries(&self.name).with("prefix", '/')).await {
             Err(CliError::Refused(_)) => routes::keys(&self.name),
             _ => routes::entries(&self.name),
-        };
+        }
+    }
+
+    pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+        let mut separator = "[\n";
+        let resource = self.keys_with_flags().await;
         let prefix = self.checked_prefix(prefix).await?;
         // The marks are outside most prefixes, but belong to their keys.
         let protected = self.protected_paths(&prefix).await?;
@@ -150,57 +171,66 @@ impl Table {
     }
 
     pub(super) async fn import(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
-        let mut records = read_records(file, printer)
+        let mut keys = read_keys(file, printer)
             .map_err(|reason| CliError::Usage(format!("cannot import {}: {reason}; nothing was changed", file.display())))?;
         self.refuse_log().await?;
-        let protected = self.put_marks_first(&mut records, printer).await?;
-        let is_key = |(record, _): &&(NewRecord, u64)| !record.subject.starts_with(PROTECTED);
-        let total = records.iter().filter(is_key).count();
-        let batches = in_batches(records);
+        let is_key = |key: &&ImportedKey| !key.record.subject.starts_with(PROTECTED);
+        let count = keys.iter().filter(is_key).count();
+        let renewals = self.drop_unchanged(&mut keys).await?;
+        let protected = self.put_marks_first(&mut keys, printer).await?;
+        let changed = keys.iter().filter(is_key).count();
+        let batches = in_batches(keys);
         if batches.first().is_some_and(|first| first.len() < protected) && !self.client.has_credential() {
             let advice = "pass --credential-file with a credential that has the right admin";
             return Err(CliError::Refused(format!(
                 "this host could not write the keys after it has protected them; {advice}; nothing was changed"
             )));
         }
-        let mut count = 0;
+        let mut written = 0;
         for batch in batches {
-            let done = format!("the first {count} of {total} keys were imported before this error; the import can be repeated");
+            let done = format!("the first {written} of {changed} keys were imported before this error; the import can be repeated");
             let keys = batch.iter().filter(is_key).count();
-            self.write_batch(batch).await.map_err(|error| if count > 0 { error.after(&done) } else { error })?;
-            count += keys;
+            self.write_batch(batch).await.map_err(|error| if written > 0 { error.after(&done) } else { error })?;
+            written += keys;
         }
-        printer.result(&json!({ "count": count }), |_| format!("imported {count} {}\n", if count == 1 { "key" } else { "keys" }))
+        for renewal in renewals {
+            self.renew_imported(renewal).await.map_err(|error| error.after("some keys were imported; the import can be repeated"))?;
+        }
+        let unchanged = count - changed;
+        if unchanged > 0 {
+            printer.note(&format!("{} had the value already, and got no new revision", counted(unchanged as u64, "key")));
+        }
+        printer.result(&json!({ "count": count, "unchanged": unchanged }), |_| format!("imported {}\n", counted(count as u64, "key")))
     }
 
-    /// Orders the records so that no key is written before its protection. Returns the number of new marks and their keys, which come first.
-    async fn put_marks_first(&self, records: &mut Vec<(NewRecord, u64)>, printer: &Printer) -> Result<usize, CliError> {
-        let path_of = |record: &NewRecord| record.subject.strip_prefix(PROTECTED).map(str::to_owned);
+    /// Orders the keys so that none is written before its protection. Returns the number of new marks and their keys, which come first.
+    async fn put_marks_first(&self, keys: &mut Vec<ImportedKey>, printer: &Printer) -> Result<usize, CliError> {
+        let path_of = |key: &ImportedKey| key.record.subject.strip_prefix(PROTECTED).map(str::to_owned);
         // Writing a protection again would need the right to end it.
         let known = self.protected_paths("").await?;
-        records.retain(|(record, _)| path_of(record).is_none_or(|path| !known.contains(&path)));
-        let paths: Vec<String> = records.iter().filter_map(|(record, _)| path_of(record)).collect();
+        keys.retain(|key| path_of(key).is_none_or(|path| !known.contains(&path)));
+        let paths: Vec<String> = keys.iter().filter_map(path_of).collect();
         if !paths.is_empty() {
             printer.note(&format!("the file protects {}", listed(&paths)));
         }
         // Keys in the same request as their mark need no grant on its path yet.
-        let is_protected = |key: &str| paths.iter().any(|path| key.len() >= path.len() && prefix_meets_path(key, path));
-        records.sort_by_cached_key(|(record, _)| (path_of(record).is_none(), !is_protected(&record.subject)));
-        Ok(records.partition_point(|(record, _)| path_of(record).is_some() || is_protected(&record.subject)))
+        let is_protected = |key: &ImportedKey| paths.iter().any(|path| is_in_path(&key.record.subject, path));
+        keys.sort_by_cached_key(|key| (path_of(key).is_none(), !is_protected(key)));
+        Ok(keys.partition_point(|key| path_of(key).is_some() || is_protected(key)))
     }
 
     /// Only a transaction sets flags, and only a plain write sets a lifetime.
-    async fn write_batch(&self, batch: Vec<(NewRecord, u64)>) -> Result<(), CliError> {
-        let step = |(record, flags): (NewRecord, u64)| {
+    pub(super) async fn write_batch(&self, batch: Vec<ImportedKey>) -> Result<(), CliError> {
+        let step = |ImportedKey { record, flags }: ImportedKey| {
             let value = Some(Content::Bytes { base64: record.base64.unwrap_or_default() });
-            StepBody { action: "set".to_owned(), key: record.subject, value, flags: Some(flags), ..StepBody::default() }
+            StepBody { action: "set".to_owned(), key: record.subject, value, flags, ..StepBody::default() }
         };
-        let steps: Vec<_> = batch.iter().filter(|(_, flags)| *flags != 0).cloned().map(step).collect();
+        let steps: Vec<_> = batch.iter().filter(|key| key.flags.is_some()).cloned().map(step).collect();
         if !steps.is_empty() {
             self.transact(steps).await?;
         }
         let records: Vec<_> =
-            batch.into_iter().filter(|(record, flags)| *flags == 0 || record.ttl_s.is_some()).map(|(record, _)| record).collect();
+            batch.into_iter().filter(|key| key.flags.is_none() || key.record.ttl_s.is_some()).map(|key| key.record).collect();
         if !records.is_empty() {
             let request = routes::records(&self.name).post().json(&RecordBatch { records });
             self.client.write::<Written>(request).await?;

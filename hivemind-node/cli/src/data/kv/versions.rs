@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use data_encoding::BASE64;
 use hivemind_api::key_escape::stored_key;
-use hivemind_api::model::{Record, RecordPage};
+use hivemind_api::model::{Content, KeyEntries, Record, RecordPage, StepBody, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
 use hivemind_core::printable::Printable;
@@ -16,6 +17,14 @@ use crate::data::record_output::value_text;
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::{Printer, shortened};
+
+/// What a rollback writes.
+struct Version {
+    content: Vec<u8>,
+    /// `None` if the key keeps its flags.
+    new_flags: Option<u64>,
+    lifetime: Option<Duration>,
+}
 
 impl Table {
     /// The versions of a key, the oldest first. Their texts are as they were written.
@@ -47,21 +56,82 @@ impl Table {
         })
     }
 
-    /// Writes a former value again, unless the key changes meanwhile.
+    /// The flags of a version of a key. `None` if the cluster cannot tell: it lacks the feature `sessions`, or its voters are older.
+    async fn flags_of(&self, key: &str, version: &Record) -> Result<Option<u64>, CliError> {
+        let path = routes::entries(&self.name).with("key", stored_key(key)).with("revision", version.revision);
+        match self.client.get_current_records::<KeyEntries>(&path).await {
+            Ok(found) => Ok(found.records.first().map(|entry| entry.attributes.flags)),
+            Err(CliError::Refused(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The version to which a key returns by default: the last one that differs from the present one. Each write of an equal value has
+    /// added a version.
+    async fn last_different<'a>(&self, key: &str, versions: &'a [Record]) -> Result<Option<&'a Record>, CliError> {
+        let Some((newest, former)) = versions.split_last() else { return Ok(None) };
+        let Some(previous) = former.iter().rfind(|record| !record.deleted) else { return Ok(None) };
+        let differs = |record: &&Record| {
+            record.text != newest.text || record.base64 != newest.base64 || record.expires_ms.is_some() != newest.expires_ms.is_some()
+        };
+        if newest.deleted || differs(&previous) || self.flags_of(key, previous).await? != self.flags_of(key, newest).await? {
+            return Ok(Some(previous));
+        }
+        Ok(former.iter().filter(|record| !record.deleted).rfind(differs).or(Some(previous)))
+    }
+
+    /// Writes a former value again with its flags and its lifetime, unless the key changes meanwhile.
     pub(super) async fn rollback(&self, key: &str, revision: Option<u64>, printer: &Printer) -> Result<(), CliError> {
         let versions = self.versions(key).await?;
-        let expected = versions.last().filter(|newest| !newest.deleted).map_or(0, |newest| newest.revision);
-        let is_wanted = |record: &&Record| revision.map_or(record.revision != expected, |revision| record.revision == revision);
-        let Some(former) = versions.iter().filter(|record| !record.deleted).rfind(is_wanted) else {
+        let former = match revision {
+            Some(revision) => versions.iter().find(|record| record.revision == revision && !record.deleted),
+            None => self.last_different(key, &versions).await?,
+        };
+        let Some(former) = former else {
             let wanted = revision.map_or("no former value".to_owned(), |revision| format!("no value with revision {revision}"));
             return Err(CliError::Refused(format!("{key} has {wanted}; `hivemind kv history {key}` lists its values")));
         };
-        let lifetime = former.expires_ms.map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1)));
-        let path = self.path(&stored_key(key)).with_ttl(lifetime);
-        let written = self.write(path.put(), content_of(former)?, Some(expected)).await?;
-        let lifetime = lifetime.map(|time| format!(" for {}", format_duration(time))).unwrap_or_default();
+        let present = versions.last().filter(|newest| !newest.deleted);
+        let present_flags = match present {
+            Some(present) => self.flags_of(key, present).await?,
+            None => Some(0),
+        };
+        let flags = self.flags_of(key, former).await?;
+        if flags.is_none() && present_flags.is_some_and(|flags| flags != 0) {
+            printer.note("the voters cannot tell the former flags of the key, so it keeps its present ones");
+        }
+        let version = Version {
+            content: content_of(former)?,
+            new_flags: flags.filter(|_| flags != present_flags),
+            lifetime: former.expires_ms.map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1))),
+        };
+        let lifetime = version.lifetime.map(|time| format!(" for {}", format_duration(time))).unwrap_or_default();
+        let written = self.write_version(&stored_key(key), version, present.map_or(0, |present| present.revision)).await?;
         printer.result(&written, |written| {
             format!("set {key} to its value of revision {}{lifetime}, revision {}\n", former.revision, written.revision)
         })
+    }
+
+    /// Only a transaction sets flags, and it sets no lifetime.
+    async fn write_version(&self, stored: &str, version: Version, expected: u64) -> Result<Written, CliError> {
+        let Version { content, new_flags, lifetime } = version;
+        if new_flags.is_none() {
+            return self.write(self.path(stored).with_ttl(lifetime).put(), content, Some(expected)).await;
+        }
+        let step = StepBody {
+            action: "set".to_owned(),
+            key: stored.to_owned(),
+            value: Some(Content::Bytes { base64: BASE64.encode(&content) }),
+            flags: new_flags,
+            revision: Some(expected),
+            session: None,
+        };
+        let revision = self.transact(vec![step]).await?.revision;
+        match lifetime {
+            Some(lifetime) => {
+                self.renew(stored, revision, lifetime).await.map_err(|error| error.after("the key has its value, but no lifetime"))
+            }
+            None => Ok(Written { revision, count: 1 }),
+        }
     }
 }

@@ -7,7 +7,7 @@ use hivemind_api::model::{
     ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, Permitted, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
 };
 use hivemind_client::KeyClient;
-use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Transaction, Value};
+use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Transaction, Value};
 use hivemind_client::{ClientError, NodeSide as _, Revision, StreamName, Subject};
 use hivemind_core::wire::feature::SESSIONS;
 
@@ -140,23 +140,27 @@ route_query! {
     struct EntriesQuery {
         table: StreamName = TABLE,
         prefix: String = PREFIX,
+        key: String = ONE_KEY,
         after: Option<Subject> = AFTER_KEY,
         revision: Option<Revision> = AT_REVISION,
     }
 }
 
 async fn entries(request: &RequestContext, query: &EntriesQuery) -> Result<Response, ApiError> {
+    let is_prefix = query.key.is_empty();
+    let text = if is_prefix { &query.prefix } else { &query.key };
     let selected = EntryQuery {
         table: query.table.clone(),
-        text: query.prefix.clone(),
-        is_prefix: true,
+        text: text.clone(),
+        is_prefix,
         with_values: true,
         after: query.after.clone(),
         at: query.revision,
     };
     let Entries { entries, through, next, .. } = read(request, selected).await?;
     let page = KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) };
-    Ok(json(request, &Permitted::new(page, RegionAccess::new(request).left_out(&query.table, &query.prefix).await?)))
+    let left_out = if is_prefix { RegionAccess::new(request).left_out(&query.table, text).await? } else { LeftOut::default() };
+    Ok(json(request, &Permitted::new(page, left_out)))
 }
 
 fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) -> Result<(String, Step), Box<dyn std::error::Error>> {

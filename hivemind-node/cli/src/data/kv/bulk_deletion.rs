@@ -1,0 +1,139 @@
+//! `hivemind kv delete` with `--prefix` or `--all`.
+
+use std::collections::BTreeSet;
+
+use hivemind_api::key_escape::unescape;
+use hivemind_api::model::{DeletedKeys, KeyPage, LeftOut, Permitted};
+use hivemind_client::later::PROTECTED;
+use hivemind_client::routes::{self, Route};
+use hivemind_core::printable::Printable;
+use serde_json::json;
+
+use super::Table;
+use super::protection::{listed, note_left_out};
+use crate::error::CliError;
+use crate::terminal::input::{confirm, is_at_terminal};
+use crate::terminal::printer::{Printer, counted};
+
+/// The maximum number of [`Neighbors`] that are kept for a note.
+const MAX_NEIGHBORS: usize = 10_000;
+
+/// The folders and keys that a prefix selects although it may be meant as one folder: `test` also selects `test2/`.
+struct Neighbors {
+    prefix: String,
+    names: BTreeSet<String>,
+}
+
+impl Neighbors {
+    fn of(prefix: Option<&str>) -> Self {
+        Neighbors { prefix: unescape(prefix.unwrap_or_default()), names: BTreeSet::new() }
+    }
+
+    /// A prefix such as `test/` or `session-` shows where it ends.
+    fn are_possible(&self) -> bool {
+        self.prefix.ends_with(char::is_alphanumeric)
+    }
+
+    fn add(&mut self, key: &str) {
+        let Some(rest) = key.strip_prefix(&self.prefix).filter(|rest| !rest.is_empty() && !rest.starts_with('/')) else { return };
+        if self.are_possible() && self.names.len() < MAX_NEIGHBORS {
+            self.names.insert(format!("{}{}", self.prefix, rest.split_inclusive('/').next().unwrap_or_default()));
+        }
+    }
+
+    fn note(self, printer: &Printer) {
+        if !self.names.is_empty() {
+            let names = listed(&Vec::from_iter(self.names));
+            printer.note(&format!("the prefix {0} also selects {names}; for only the folder, write {0}/", self.prefix));
+        }
+    }
+}
+
+impl Table {
+    /// The route for the keys with a prefix. `None`: all keys.
+    async fn selection(&self, prefix: Option<&str>) -> Result<Route, CliError> {
+        match prefix {
+            Some("") => Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
+            Some(prefix) => Ok(routes::keys(&self.name).with("prefix", self.checked_prefix(prefix).await?)),
+            None => Ok(routes::keys(&self.name).with("filter", ">")),
+        }
+    }
+
+    /// Passes each key that a deletion would remove to `visit`, as it was written.
+    async fn visit_selected(&self, selection: &Route, mut visit: impl FnMut(String)) -> Result<Option<LeftOut>, CliError> {
+        let mut path = selection.clone();
+        loop {
+            let page: Permitted<KeyPage> = self.client.get_current_records(&path).await?;
+            for record in page.answer.records.iter().filter(|record| !record.subject.starts_with(PROTECTED)) {
+                visit(unescape(&record.subject));
+            }
+            match page.answer.next {
+                Some(after) => path = selection.clone().with("after", after),
+                None => return Ok(page.left_out),
+            }
+        }
+    }
+
+    /// Prints the keys that [`delete_many`](Self::delete_many) would delete.
+    pub(super) async fn preview_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
+        let selection = self.selection(prefix).await?;
+        let mut keys = Vec::new();
+        let left_out = self.visit_selected(&selection, |key| keys.push(key)).await?;
+        printer
+            .data(&json!({ "keys": keys, "count": keys.len() }), |_| keys.iter().map(|key| format!("{}\n", Printable(key))).collect())?;
+        let mut neighbors = Neighbors::of(prefix);
+        keys.iter().for_each(|key| neighbors.add(key));
+        neighbors.note(printer);
+        note_left_out(left_out.as_ref(), printer);
+        printer.note(&format!("this would delete {}; nothing was changed", counted(keys.len() as u64, "key")));
+        Ok(())
+    }
+
+    /// Names what a user may not expect, and asks on a terminal. Scripts have always run the command without a question.
+    async fn announce(&self, selection: &Route, prefix: Option<&str>, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+        let asks = !is_confirmed && is_at_terminal();
+        let mut neighbors = Neighbors::of(prefix);
+        if !asks && !neighbors.are_possible() {
+            return Ok(());
+        }
+        let mut count = 0;
+        let note_key = |key: String| {
+            count += 1;
+            neighbors.add(&key);
+        };
+        self.visit_selected(selection, note_key).await?;
+        neighbors.note(printer);
+        if asks && count > 0 {
+            printer.note(&format!("this deletes {} of the table {}; --dry-run lists them", counted(count, "key"), self.name));
+            confirm(false, printer)?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the keys with a prefix. `None`: all keys.
+    pub(super) async fn delete_many(&self, prefix: Option<&str>, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+        let selection = self.selection(prefix).await?;
+        self.announce(&selection, prefix, is_confirmed, printer).await?;
+        let request = selection.delete();
+        let mut count = 0;
+        let mut all = loop {
+            let deleted: Result<Permitted<DeletedKeys>, _> = self.client.write(request.clone()).await;
+            if deleted.is_err() && count > 0 {
+                printer.note(&format!("{count} keys were deleted before this error"));
+            }
+            let deleted = deleted?;
+            count += deleted.answer.count;
+            if !deleted.answer.more {
+                break deleted;
+            }
+        };
+        all.answer.count = count;
+        note_left_out(all.left_out.as_ref(), printer);
+        if PROTECTED.starts_with(prefix.unwrap_or_default())
+            && let Ok(paths @ [_, ..]) = self.protected_paths("").await.as_deref()
+        {
+            printer.note(&format!("these paths stay protected: {}", listed(paths)));
+        }
+        printer.result(&all, |_| format!("deleted {}\n", counted(count, "key")))
+    }
+}
