@@ -10,9 +10,13 @@ use hivemind_daemon::Args;
 use crate::args::Cli;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+use crate::value_parsers::is_standard_output;
 
 /// Writes `man1/hivemind.1`, a page for each subcommand, and `man8/hivemind-node.8`.
 pub(crate) fn write_man_pages(folder: &Path, printer: &Printer) -> Result<(), CliError> {
+    if is_standard_output(folder) {
+        return Err(CliError::Usage("there are many pages, so they cannot be printed; pass a folder with --dir".to_owned()));
+    }
     let written = write_tool_pages(&folder.join("man1")).and_then(|()| write_daemon_page(&folder.join("man8")));
     written
         .map_err(|error| CliError::Refused(format!("cannot write to {}: {error}; choose another folder with --dir", folder.display())))?;

@@ -1,8 +1,7 @@
 //! Parses the values of options that several commands have.
 
-use crate::system_clock::{format_time, wall_time};
-
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use hivemind_core::duration_text::{self, DurationError};
@@ -11,6 +10,11 @@ use hivemind_runtime::DEFAULT_PORT;
 
 pub(crate) fn parse_peer_address(text: &str) -> Result<SocketAddr, String> {
     parse_address(text, DEFAULT_PORT)
+}
+
+/// Whether the name of a file to write stands for standard output.
+pub(crate) fn is_standard_output(path: &Path) -> bool {
+    ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"].iter().any(|name| path.as_os_str() == *name)
 }
 
 pub(crate) fn parse_copy_id(text: &str) -> Result<String, String> {
@@ -48,21 +52,6 @@ impl Share {
             Share::Count(count) => count,
             Share::Percent(percent) => ((hosts as f64 * percent / 100.0) as u32).max(1),
         }
-    }
-}
-
-/// Also takes `10 min ago`, `-10min`, `today`, `yesterday` and `12:00`, as journalctl does, but in UTC. The node checks a date.
-pub(crate) fn parse_since(text: &str) -> Result<String, String> {
-    let since = text.trim_start_matches('-').trim_end_matches(" ago");
-    let day = |ago: u64| format_time(Some(wall_time().0.saturating_sub(ago * 86_400_000))).split('T').next().unwrap_or_default().to_owned();
-    let has_at =
-        |position, separator| since.starts_with(|c: char| c.is_ascii_digit()) && since.as_bytes().get(position) == Some(&separator);
-    match since {
-        "today" => Ok(day(0)),
-        "yesterday" => Ok(day(1)),
-        _ if has_at(2, b':') => Ok(format!("{}T{since}", day(0))),
-        _ if has_at(4, b'-') || duration_text::parse(since).is_ok() => Ok(since.to_owned()),
-        _ => Err("write an age such as 10min, or a time in UTC such as 18:00, yesterday or 2026-12-24T18:00".to_owned()),
     }
 }
 

@@ -13,7 +13,7 @@ use crate::connection::event_follower::follow;
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
-use crate::value_parsers::parse_since;
+use crate::time_options::{note_utc, parse_since};
 
 /// The maximum number of entries in a page.
 const PAGE: usize = 1_000;
@@ -49,6 +49,8 @@ pub struct TimelineArgs {
 
 pub(crate) async fn timeline(client: &ApiClient, args: &TimelineArgs, printer: &Printer) -> Result<(), CliError> {
     let TimelineArgs { host, service, key, kind, since, until, lines, .. } = args;
+    note_utc("--since", since.as_deref(), printer);
+    note_utc("--until", until.as_deref(), printer);
     let filters = [("host", host), ("service", service), ("prefix", key), ("kind", kind), ("since", since), ("until", until)];
     let query: String = filters.iter().filter_map(|(name, value)| Some(format!("&{name}={}", percent_encoded(value.as_ref()?)))).collect();
     let path = format!("/api/v1/timeline?limit={PAGE}{query}");

@@ -12,6 +12,7 @@ use crate::connection::lite;
 use crate::error::CliError;
 use crate::terminal::input::read_file;
 use crate::terminal::printer::Printer;
+use crate::value_parsers::is_standard_output;
 
 /// Where the signing key is.
 #[derive(Clone, Debug, Args)]
@@ -46,6 +47,9 @@ pub(crate) fn load(args: &SigningKeyArgs) -> Result<SigningKey, CliError> {
 /// Creates the key if there is none, and prints its public half.
 pub(crate) fn show(args: &SigningKeyArgs, printer: &Printer) -> Result<(), CliError> {
     let file = path(args)?;
+    if is_standard_output(&file) {
+        return Err(CliError::Usage("the secret key is never printed; pass a file for it".to_owned()));
+    }
     let is_new = !file.exists();
     if is_new {
         create(&file).map_err(|error| CliError::Refused(format!("cannot create {}: {error}", file.display())))?;

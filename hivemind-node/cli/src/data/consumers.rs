@@ -15,6 +15,7 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
+use crate::time_options::note_utc;
 
 /// Subcommands of `hivemind consumer`.
 #[derive(Clone, Debug, Subcommand)]
@@ -142,6 +143,7 @@ async fn list(client: &ApiClient, only: Option<&StreamName>, printer: &Printer) 
 }
 
 async fn create(client: &ApiClient, args: &ConsumerArgs, printer: &Printer) -> Result<(), CliError> {
+    note_utc("--from", args.from.as_deref(), printer);
     let body = ConsumerBody {
         filter: args.filter.clone(),
         ack_timeout_s: args.ack_timeout.map(|timeout| u32::try_from(whole_seconds(timeout)).unwrap_or(u32::MAX)),

@@ -19,7 +19,7 @@ use crate::connection::event_follower::{Reconnection, wait_for_node};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::{Printer, printable_bytes};
-use crate::value_parsers::parse_since;
+use crate::time_options::{note_utc, parse_since};
 
 /// The number of former messages before the new ones of `--follow`.
 const FOLLOW_LINES: usize = 10;
@@ -40,7 +40,7 @@ pub struct LogsArgs {
     /// Only this level and more severe ones: emerg, alert, crit, err, warning, notice, info or debug
     #[arg(long, value_name = "LEVEL", value_parser = parse_level)]
     pub level: Option<usize>,
-    /// Only messages since an age such as 10min, or a time in UTC such as 18:00, yesterday or 2026-12-24T18:00
+    /// Only messages since an age such as 10min, a time in UTC such as 18:00, yesterday or 2026-12-24T18:00, or 18:00+02:00
     #[arg(long, value_name = "TIME", value_parser = parse_since)]
     pub since: Option<String>,
     /// Only messages that contain this text. Letter case counts only if the text has a capital
@@ -118,6 +118,7 @@ impl Entry {
 }
 
 pub(crate) async fn logs(client: &ApiClient, args: &LogsArgs, printer: &Printer) -> Result<(), CliError> {
+    note_utc("--since", args.since.as_deref(), printer);
     let log = Log { client, args, printer };
     let print = async {
         if args.follow {

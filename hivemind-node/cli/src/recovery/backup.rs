@@ -1,16 +1,19 @@
 //! `hivemind backup`: saves the state of the cluster to a file.
 
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::BackupOptions;
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::machine::Backup;
 use hivemind_core::wire::feature::RECORDS_3;
+use hivemind_runtime::backup::BackupFile;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
+use super::backup_download::print_backup;
 use super::backup_encryption::EncryptionArgs;
 use super::backup_series::{path_in_series, surplus};
 use super::backup_summary::{VerifyArgs, missing_regions, regions, report_regions_on_ships, verify, warn_of_losses};
@@ -20,7 +23,7 @@ use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::input::read_passphrase;
 use crate::terminal::printer::Printer;
-use crate::value_parsers::parse_copy_id;
+use crate::value_parsers::{is_standard_output, parse_copy_id};
 
 /// Arguments of `hivemind backup`.
 #[derive(Clone, Debug, Args)]
@@ -42,7 +45,7 @@ enum BackupSubcommand {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 struct CreateArgs {
-    /// The file to create
+    /// The file to create, or `-` for standard output
     #[arg(required = true)]
     file: Option<PathBuf>,
     /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored cluster gets a new CA
@@ -62,6 +65,38 @@ struct CreateArgs {
     keep: Option<u16>,
     #[command(flatten)]
     encryption: EncryptionArgs,
+}
+
+impl CreateArgs {
+    fn options(&self, printer: &Printer) -> Result<BackupOptions, CliError> {
+        let passphrase = self.with_ca_key.then(|| read_passphrase(self.passphrase_file.as_deref(), true, printer));
+        Ok(BackupOptions { ca_passphrase: passphrase.transpose()?, copy: self.copy.clone(), saved_files: Vec::new() })
+    }
+}
+
+/// What a new backup has, and what it lacks.
+struct Findings {
+    cluster: ClusterId,
+    has_losses: bool,
+    regions_on_ships: Vec<String>,
+    /// The regions that it should have, but does not.
+    missing: Vec<String>,
+}
+
+impl Findings {
+    /// Also tells the user about lost records and ships.
+    fn report(file: &BackupFile, client: &ApiClient, printer: &Printer) -> Result<Self, CliError> {
+        let backup = &file.backup;
+        debug_assert!(backup.snapshots.contains_key(&GroupId::CONTROL));
+        let decoded = backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+        let state = decoded.cluster_state();
+        Ok(Findings {
+            cluster: state.cluster(),
+            has_losses: report_losses(backup, state, printer),
+            regions_on_ships: report_regions_on_ships(backup, state, printer),
+            missing: missing_regions(backup, state),
+        })
+    }
 }
 
 /// The output of `hivemind backup`.
@@ -88,6 +123,9 @@ pub(crate) async fn run(server: &ServerArgs, args: &BackupArgs, printer: &Printe
 
 async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
     let path = args.file.as_deref().expect("the parser requires a file or a subcommand");
+    if is_standard_output(path) {
+        return print(client, args, printer).await;
+    }
     if args.keep.is_none() {
         check_missing(path, args.force)?;
     } else if path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
@@ -102,32 +140,20 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
     }
     let encryptor = args.encryption.encryptor(printer)?;
     let encrypted = encryptor.is_some();
-    let passphrase = args.with_ca_key.then(|| read_passphrase(args.passphrase_file.as_deref(), true, printer));
-    let options = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: args.copy.clone(), saved_files: Vec::new() };
+    let options = args.options(printer)?;
     let mut partial = PartialBackup::open(path)?;
     let backup = match encryptor {
         Some(encryptor) => partial.download_encrypted(client, options, encryptor).await?,
         None => partial.download(client, options, printer).await?,
     };
-    debug_assert!(backup.backup.snapshots.contains_key(&GroupId::CONTROL));
-    let decoded =
-        backup.backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
-    let state = decoded.cluster_state();
-    let has_losses = report_losses(&backup.backup, state, printer);
-    let regions_on_ships = report_regions_on_ships(&backup.backup, state, printer);
-    let missing = missing_regions(&backup.backup, state);
+    let Findings { cluster, has_losses, regions_on_ships, missing } = Findings::report(&backup, client, printer)?;
     if !missing.is_empty() && args.copy.is_none() {
         // An earlier backup may have the last copy of these regions.
         let incomplete = path.with_added_extension("incomplete");
         partial.save_as(&incomplete)?;
-        return Err(CliError::Refused(format!(
-            "the regions {} have no majority, or their voters do not answer or are repairing their copies; see \
-             `hivemind region show NAME`, and run this command again. Everything else is in {}",
-            missing.join(", "),
-            incomplete.display()
-        )));
+        return Err(lacks_regions(&missing, &incomplete.display().to_string()));
     }
-    let in_series = args.keep.map(|_| path_in_series(path, state.cluster(), backup.created));
+    let in_series = args.keep.map(|_| path_in_series(path, cluster, backup.created));
     let path = in_series.as_deref().unwrap_or(path);
     if in_series.is_some() {
         partial.verify()?;
@@ -137,11 +163,7 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         keep_former(path, printer)?;
     }
     let bytes = partial.save_as(path)?;
-    if args.copy.is_none()
-        && let Err(error) = client.post::<IgnoredAny>("/api/v1/backup/saved", &()).await
-    {
-        printer.note(&format!("the backup is complete, but the metrics may not show it: {}", error.message().unwrap_or_default()));
-    }
+    confirm_saved(client, args, printer).await;
     let saved = SavedBackup {
         file: path.display().to_string(),
         bytes,
@@ -151,17 +173,59 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         regions_on_ships,
     };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
-    let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };
-    let age_key = if encrypted { "the secret that decrypts the file, and " } else { "" };
-    printer.note(&format!(
-        "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {age_key}{ca_key}the recovery key"
-    ));
+    note_safekeeping(saved.has_ca_key, encrypted, printer);
     match args.keep {
         Some(_) if has_losses => printer.note("all older backups stay until the salvage, because only they have the lost records"),
         Some(keep) => delete_older(path, keep, printer).map_err(|error| error.after("the new backup is complete"))?,
         None => {}
     }
     Ok(())
+}
+
+/// Writes the backup to standard output, which then has nothing else.
+async fn print(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
+    if args.keep.is_some() || printer.json {
+        return Err(CliError::Usage("--keep and --json need a file; pass its name in place of standard output".to_owned()));
+    }
+    if io::stdout().is_terminal() {
+        return Err(CliError::Usage("a backup is not text; pass a file, or send standard output to a file or a program".to_owned()));
+    }
+    let encryptor = args.encryption.encryptor(printer)?;
+    let encrypted = encryptor.is_some();
+    let backup = print_backup(client, args.options(printer)?, encryptor).await?;
+    let Findings { missing, .. } = Findings::report(&backup, client, printer)?;
+    if !missing.is_empty() && args.copy.is_none() {
+        return Err(lacks_regions(&missing, "the output"));
+    }
+    confirm_saved(client, args, printer).await;
+    printer.note("wrote the state of the cluster to standard output");
+    note_safekeeping(backup.ca_key.is_some(), encrypted, printer);
+    Ok(())
+}
+
+fn lacks_regions(missing: &[String], place: &str) -> CliError {
+    CliError::Refused(format!(
+        "the regions {} have no majority, or their voters do not answer or are repairing their copies; see \
+         `hivemind region show NAME`, and run this command again. Everything else is in {place}",
+        missing.join(", ")
+    ))
+}
+
+/// Lets the metrics show the time of the backup.
+async fn confirm_saved(client: &ApiClient, args: &CreateArgs, printer: &Printer) {
+    if args.copy.is_none()
+        && let Err(error) = client.post::<IgnoredAny>("/api/v1/backup/saved", &()).await
+    {
+        printer.note(&format!("the backup is complete, but the metrics may not show it: {}", error.message().unwrap_or_default()));
+    }
+}
+
+fn note_safekeeping(has_ca_key: bool, is_encrypted: bool, printer: &Printer) {
+    let ca_key = if has_ca_key { "the passphrase and " } else { "" };
+    let age_key = if is_encrypted { "the secret that decrypts the file, and " } else { "" };
+    printer.note(&format!(
+        "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {age_key}{ca_key}the recovery key"
+    ));
 }
 
 fn delete_older(new: &Path, keep: u16, printer: &Printer) -> Result<(), CliError> {
@@ -198,6 +262,10 @@ fn keep_former(path: &Path, printer: &Printer) -> Result<(), CliError> {
 }
 
 fn check_missing(path: &Path, force: bool) -> Result<(), CliError> {
+    // The new file would replace a device or a pipe.
+    if std::fs::metadata(path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
+        return Err(CliError::Refused(format!("{} is not a regular file; pass `-`, and send standard output there", path.display())));
+    }
     if force || std::fs::symlink_metadata(path).is_err() {
         return Ok(());
     }

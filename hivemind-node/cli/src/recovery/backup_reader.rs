@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
-use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
+use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read as _, Seek as _, SeekFrom};
 use std::ops::Range;
+use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
@@ -35,7 +36,7 @@ pub(super) fn read_backup(path: &Path, keys: &DecryptionArgs, printer: &Printer)
         io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof | io::ErrorKind::WriteZero => unusable(path, DAMAGED),
         _ => CliError::Usage(format!("cannot read {}: {error}", path.display())),
     };
-    let mut file = BufReader::new(std::fs::File::open(path).map_err(unreadable)?);
+    let mut file = BufReader::new(open(path).map_err(unreadable)?);
     let is_encrypted = is_encrypted(file.fill_buf().map_err(unreadable)?);
     let mut content = if is_encrypted { keys.decrypt(file, path, printer)? } else { Box::new(file) };
     let _progress = printer.progress(format!("checking {}", path.display()));
@@ -49,6 +50,24 @@ pub(super) fn read_backup(path: &Path, keys: &DecryptionArgs, printer: &Printer)
     offsets.sort_by_key(|(_, offset)| *offset);
     let records = Records { reader: Mutex::new(Reader { content, position: None }), offsets };
     Ok(CheckedBackup { head, records, is_encrypted })
+}
+
+/// Opens a file, or standard input for `-`. A backup is read more than once, so a pipe is copied to a private file without a name.
+fn open(path: &Path) -> io::Result<std::fs::File> {
+    if path.as_os_str() != "-" {
+        return std::fs::File::open(path);
+    }
+    if io::stdin().is_terminal() {
+        return Err(io::Error::other("standard input is a terminal; send the backup there, or write ./- for a file with that name"));
+    }
+    let mut input = std::fs::File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    if input.metadata()?.is_file() {
+        return Ok(input);
+    }
+    let copy = tempfile::tempfile().and_then(|mut copy| io::copy(&mut input, &mut copy).and_then(|_| copy.rewind()).map(|()| copy));
+    copy.map_err(|error| {
+        io::Error::other(format!("cannot copy it to {}: {error}; set TMPDIR to another folder", std::env::temp_dir().display()))
+    })
 }
 
 pub(super) fn unusable(path: &Path, reason: impl Display) -> CliError {

@@ -21,7 +21,7 @@ use crate::terminal::printer::{Printer, counted};
 /// Arguments of `hivemind backup verify`.
 #[derive(Clone, Debug, Args)]
 pub(super) struct VerifyArgs {
-    /// The file that `hivemind backup` created
+    /// The file that `hivemind backup` created, or `-` for standard input
     file: PathBuf,
     #[command(flatten)]
     keys: DecryptionArgs,

@@ -1,6 +1,7 @@
 //! Commands for backups, and for a cluster or region that lost its voters.
 
 pub(crate) mod backup;
+mod backup_download;
 mod backup_encryption;
 mod backup_reader;
 mod backup_series;

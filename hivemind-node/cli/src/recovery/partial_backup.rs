@@ -7,8 +7,6 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write};
 use std::ops::Range;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use age::Encryptor;
 use hivemind_api::model::BackupOptions;
@@ -17,15 +15,12 @@ use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 
+use super::backup_download::Download;
 use super::backup_encryption::is_encrypted;
 use super::backup_reader::{CHUNK_BYTES, scan};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
-use crate::terminal::progress::ProgressLine;
-
-/// The maximum number of saved files that a request names. Its body may have 1 MiB.
-const MAX_SAVED_FILES: usize = 10_000;
 
 pub(super) struct PartialBackup {
     path: PathBuf,
@@ -141,26 +136,8 @@ impl PartialBackup {
     }
 
     async fn receive(&mut self, client: &ApiClient, options: BackupOptions, output: &mut impl Write) -> Result<BackupFile, CliError> {
-        let saved_files = self.scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
-        let mut response = client.download("/api/v1/backup", &BackupOptions { saved_files, ..options }).await?;
-        let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
-        let received = Arc::new(AtomicU64::new(0));
-        let shown = Arc::clone(&received);
-        let _progress = ProgressLine::changing(move || format!("saved {} of {} MiB", shown.load(Ordering::Relaxed) >> 20, total >> 20));
-        let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
-        let purpose = if self.is_encrypted { "" } else { " to continue it" };
-        let interrupted = |error: String| {
-            CliError::NoAnswer(format!(
-                "the backup from {client} was interrupted: {error}. Run this command again{purpose}. If it stops at the same place, see \
-                 `hivemind problems` for a repair that it must wait for, or use another voter"
-            ))
-        };
-        while let Some(chunk) = response.next_chunk().await.map_err(interrupted)? {
-            output.write_all(&chunk).map_err(|error| unwritable(&self.path, &error))?;
-            self.scanner.add(&chunk).map_err(unusable)?;
-            received.fetch_add(chunk.len() as u64, Ordering::Relaxed);
-        }
-        self.scanner.finish().map_err(unusable)
+        let download = Download { client, scanner: &mut self.scanner, can_continue: !self.is_encrypted };
+        download.run(options, |chunk| output.write_all(chunk).map_err(|error| unwritable(&self.path, &error))).await
     }
 
     /// Reads the complete file from the disk again, and checks each byte.

@@ -44,7 +44,7 @@ const MAX_NAMES: usize = 12;
 /// Arguments of `hivemind restore`.
 #[derive(Clone, Debug, Args)]
 pub struct RestoreArgs {
-    /// The file that `hivemind backup` created
+    /// The file that `hivemind backup` created, or `-` for standard input
     pub file: PathBuf,
     /// Name of this host. If a host in the backup has this name, this host replaces it. Default: the host name of the machine
     #[arg(long, value_parser = NodeName::new)]

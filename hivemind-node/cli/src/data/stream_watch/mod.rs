@@ -20,6 +20,7 @@ use crate::connection::event_follower::{follow, wait_for_node};
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::Printer;
+use crate::time_options::note_utc;
 
 /// Arguments of `hivemind stream watch`.
 #[derive(Clone, Debug, Args)]
@@ -53,6 +54,7 @@ pub struct StreamWatchArgs {
 
 /// Prints records until Ctrl-C.
 pub(crate) async fn watch(client: ApiClient, args: &StreamWatchArgs, printer: &Printer) -> Result<(), CliError> {
+    note_utc("--from", args.from.as_deref(), printer);
     let client = &if args.exec.is_some() { client.with_exact_texts() } else { client };
     if let Some(consumer) = &args.consumer {
         return watch_consumer(client, consumer, args, printer).await;

@@ -1,0 +1,69 @@
+//! Receives a backup from a node, and checks it on the way.
+
+use std::io::{self, Write as _};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use age::Encryptor;
+use hivemind_api::model::BackupOptions;
+use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::WholeOutput;
+use crate::terminal::progress::ProgressLine;
+
+/// The maximum number of saved files that a request names. Its body may have 1 MiB.
+const MAX_SAVED_FILES: usize = 10_000;
+
+pub(super) struct Download<'a> {
+    pub(super) client: &'a ApiClient,
+    /// It has seen the parts of an earlier attempt. The node does not send these again.
+    pub(super) scanner: &'a mut BackupScanner,
+    /// Whether the next attempt can use the parts of this one.
+    pub(super) can_continue: bool,
+}
+
+impl Download<'_> {
+    /// Passes what is missing to `write`, and returns the head of the backup.
+    pub(super) async fn run(
+        self,
+        options: BackupOptions,
+        mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
+    ) -> Result<BackupFile, CliError> {
+        let Download { client, scanner, can_continue } = self;
+        let saved_files = scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
+        let mut response = client.download("/api/v1/backup", &BackupOptions { saved_files, ..options }).await?;
+        let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
+        let received = Arc::new(AtomicU64::new(0));
+        let shown = Arc::clone(&received);
+        let _progress = ProgressLine::changing(move || format!("saved {} of {} MiB", shown.load(Ordering::Relaxed) >> 20, total >> 20));
+        let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
+        let purpose = if can_continue { " to continue it" } else { "" };
+        let interrupted = |error: String| {
+            CliError::NoAnswer(format!(
+                "the backup from {client} was interrupted: {error}. Run this command again{purpose}. If it stops at the same place, see \
+                 `hivemind problems` for a repair that it must wait for, or use another voter"
+            ))
+        };
+        while let Some(chunk) = response.next_chunk().await.map_err(interrupted)? {
+            write(&chunk)?;
+            scanner.add(&chunk).map_err(unusable)?;
+            received.fetch_add(chunk.len() as u64, Ordering::Relaxed);
+        }
+        scanner.finish().map_err(unusable)
+    }
+}
+
+/// Writes a backup to standard output, without a file on this machine.
+pub(super) async fn print_backup(client: &ApiClient, options: BackupOptions, encryptor: Option<Encryptor>) -> Result<BackupFile, CliError> {
+    let unwritable = |error: io::Error| CliError::Refused(format!("cannot write to standard output: {error}; the backup is incomplete"));
+    let download = Download { client, scanner: &mut BackupScanner::default(), can_continue: false };
+    let Some(encryptor) = encryptor else {
+        return download.run(options, |chunk| WholeOutput.write_all(chunk).map_err(unwritable)).await;
+    };
+    let mut output = encryptor.wrap_output(WholeOutput).map_err(unwritable)?;
+    let head = download.run(options, |chunk| output.write_all(chunk).map_err(unwritable)).await?;
+    output.finish().map_err(unwritable)?;
+    Ok(head)
+}
