@@ -43,7 +43,7 @@ pub enum RenderError {
 pub fn load_template(path: Option<&Path>) -> Result<Template, RenderError> {
     let Some(path) = path else { return Ok(Template::new("nginx.conf.j2", DEFAULT_TEMPLATE.to_owned())?) };
     let text = hivemind_atomic_file::read_text(path).map_err(|error| RenderError::Unreadable { path: path.to_owned(), error })?;
-    Ok(Template::new(&path.display().to_string(), text)?)
+    Ok(Template::of_file(path, text)?)
 }
 
 /// Renders the configuration. Equal input gives equal text.

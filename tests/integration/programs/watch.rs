@@ -1,10 +1,13 @@
 //! `hivemind watch`.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::process::{ChildStderr, ChildStdout};
 
 use hivemind_node::http::model::ServiceInstance;
+use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::{PipeLines, Process};
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -214,4 +217,118 @@ fn a_closed_pipe_ends_the_watcher_and_a_full_one_does_not_hold_it() {
         }
         assert_eq!(watcher.child.wait(), Some(0));
     }
+}
+
+#[test]
+fn a_template_reads_json_the_environment_and_the_labels_of_hosts() {
+    let voter = Host::new();
+    voter.init_with(&["--roles", "host,observer", "--set", r#"labels=["edge", "rack=a7"]"#]).success();
+    publish(&voter, &[80]);
+    let _daemon = voter.start_daemon();
+    let plain = Host::new();
+    plain.join(&[&voter.create_token(&[]), "--set", "labels=rack=b2"], "web1").success();
+    let _plain_daemon = plain.start_daemon();
+    voter.hivemind(&["kv", "set", "db", r#"{"port": 5432, "tls": "False"}"#]).success();
+    let render = |host: &Host, text: &str| {
+        std::fs::write(host.path("t.j2"), text).unwrap();
+        let mut command = host.hivemind_command();
+        command.args(["watch", "--once", "--template"]).arg(host.path("t.j2")).env("STAGE", "live");
+        CommandOutput::new(&command.timed_output().unwrap())
+    };
+    for (host, expression, expected) in [
+        (&voter, "[(key('db')|fromjson).port, key('none', [1])|fromjson]", json!([5432, [1]])),
+        (&voter, "[(key('db')|fromjson).tls|bool, ' on\\n'|bool, '0'|bool, ''|bool, 2|bool]", json!([false, true, false, false, true])),
+        (&voter, "[env('STAGE'), env('NOT_SET', 7)]", json!(["live", 7])),
+        (&voter, "[host.name, host.address, host.site, host.labels]", json!(["eu1", "10.0.0.1", null, { "edge": "", "rack": "a7" }])),
+        (&plain, "[host.name, host.addresses, host.labels.rack]", json!(["web1", ["127.0.0.1"], "b2"])),
+        (&plain, "service('web')|map(attribute='labels.rack')|list", json!(["a7"])),
+        (&plain, "[members[0].labels.rack, members[1].labels is mapping]", json!(["a7", true])),
+    ] {
+        let run = || render(host, &format!("{{{{ {expression} }}}}"));
+        until(
+            || format!("{expression}: {:?}", run()),
+            || (serde_json::from_str(&run().stdout).ok() == Some(expected.clone())).then_some(()),
+        );
+    }
+    for (text, status, reason) in [
+        ("{{ env('NOT_SET') }}", 1, "NOT_SET"),
+        ("{{ 'flase'|bool }}", 1, "true, false"),
+        ("{{ '{'|fromjson }}", 1, "not JSON"),
+        ("{{ key(“db”) }}", 2, "typographic quote"),
+        (" \n", 2, "empty"),
+    ] {
+        let output = render(&voter, text);
+        assert!(output.status == status && output.stderr.contains(reason), "{text}: {output:?}");
+    }
+}
+
+#[test]
+fn several_files_share_one_reload_and_return_together() {
+    let (host, _daemon) = Host::first_voter();
+    let path = |name: &str| host.path(name).display().to_string();
+    let set = |a: &str, b: &str| {
+        let steps = json!({ "steps": [{ "action": "set", "key": "k/a", "value": a }, { "action": "set", "key": "k/b", "value": b }] });
+        host.hivemind_with_input(&["kv", "transaction"], steps.to_string()).success();
+    };
+    let read = |name: &str| std::fs::read_to_string(host.path(name)).unwrap_or_default();
+    let mode = |name: &str| std::fs::metadata(host.path(name)).unwrap().mode() & 0o777;
+    for name in ["a", "b"] {
+        std::fs::write(host.path(&format!("{name}.j2")), format!("{{{{ key('k/{name}') }}}}")).unwrap();
+    }
+    let files = ["--template", &path("a.j2"), "--output", &path("a"), "--template", &path("b.j2"), "--output", &path("b")];
+    let exec = format!("! grep -q refused $HIVEMIND_FILE_2 && echo $(cat $HIVEMIND_FILE_1 $HIVEMIND_FILE_2) >> {}", path("loads"));
+    let commands = ["--check", "! grep -q invalid $HIVEMIND_FILE_1 $HIVEMIND_FILE_2", "--exec", &exec];
+    let run = |options: &[&str]| host.hivemind(&[&["watch", "--once"], &files[..], &commands, options].concat());
+
+    set("1", "2");
+    run(&["--mode", "640", "--mode", "0600"]).success();
+    assert_eq!((read("loads").as_str(), mode("a"), mode("b")), ("12\n", 0o640, 0o600));
+    run(&["--mode", "400"]).success();
+    assert_eq!((read("loads").as_str(), mode("a"), mode("b")), ("12\n", 0o400, 0o400), "a new mode needs no reload");
+    for bad in ["invalid", "refused"] {
+        set("3", bad);
+        assert_eq!((run(&[]).status, read("a") + &read("b")), (1, "12".to_owned()), "{bad}");
+    }
+    set("1", "4");
+    run(&[]).success();
+    assert_eq!(read("loads"), "12\n12\n14\n");
+    let wrong: [&[&str]; 4] =
+        [&["--mode", "888"], &["--mode", "200"], &["--template", &path("a.j2")], &["--template", &path("a.j2"), "--output", &path("./b")]];
+    assert_eq!(wrong.map(|options| run(options).status), [2; 4]);
+
+    set("1", "5");
+    let mut watcher = Watcher::start(&host, &[&files[..], &commands].concat());
+    watcher.wait_for_message("updated");
+    std::fs::write(host.path("b.j2"), "").unwrap();
+    watcher.signal(Signal::HUP);
+    watcher.wait_for_message("the file is empty");
+    assert_eq!((read("b").as_str(), read("loads").lines().count()), ("5", 4));
+}
+
+#[test]
+fn a_watcher_warns_of_a_readable_secret_and_takes_a_new_credential() {
+    let (host, _daemon) = Host::first_voter();
+    let path = |name: &str| host.path(name).display().to_string();
+    let create = |label: &str| host.hivemind(&["credential", "create", label, "--grant", "write global/kv/db"]).success();
+    let set = |value: &str| host.hivemind(&["kv", "set", "db/password", value, "--credential-file", &path("writer")]).success();
+    std::fs::write(host.path("writer"), create("writer")).unwrap();
+    std::fs::write(host.path("credential"), create("old")).unwrap();
+    host.hivemind(&["kv", "protect", "db"]).success();
+    set("first");
+    std::fs::write(host.path("db.j2"), "{{ key('db/password') }}").unwrap();
+    let options = ["--template", &path("db.j2"), "--output", &path("db"), "--credential-file", &path("credential")];
+    let run = |mode: &[&str]| host.hivemind(&[&["watch", "--once"], &options[..], mode].concat());
+    let [public, private] = [run(&[]), run(&["--mode", "600"])];
+    assert!(public.status == 0 && public.stderr.contains("protected values of db"), "{public:?}");
+    assert!(private.status == 0 && !private.stderr.contains("protected"), "{private:?}");
+
+    let mut watcher = Watcher::start(&host, &options);
+    set("second");
+    wait_for_file(&host, "db", "second");
+    let new = create("new");
+    host.hivemind(&["credential", "delete", "old"]).success();
+    watcher.wait_for_message("waiting for a new secret");
+    std::fs::write(host.path("credential"), new).unwrap();
+    set("third");
+    wait_for_file(&host, "db", "third");
 }

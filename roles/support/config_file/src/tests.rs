@@ -1,11 +1,13 @@
 //! Tests with real files and commands.
 
-use std::fs::Permissions;
+use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::time::Duration;
 
 use tempfile::TempDir;
 
 use super::*;
+use crate::config_files::REJECTION_TIME;
 
 /// A configuration file. The command `reload` copies it to `loaded`, and fails if it contains `bad`.
 struct Program {

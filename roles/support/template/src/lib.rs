@@ -6,12 +6,17 @@
 //! - A line with only a block, such as `{% for %}`, leaves no empty line.
 //! - Nothing is escaped.
 //! - Values that are not texts or numbers are written as in JSON: `true`, `null`, `["a"]`.
+//! - The filter `bool` reads the words `true` and `false`, and `fromjson` reads JSON.
 //! - Equal data gives equal text.
+
+mod text_filters;
 
 use std::fmt::Debug;
 use std::ops::Deref;
+use std::path::Path;
 use std::sync::Arc;
 
+use hivemind_types::text_file::lookalike_advice;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Rest, Serde, StringInput, Value, ValueKind};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, State, UndefinedBehavior, escape_formatter, filters};
@@ -89,8 +94,12 @@ impl TemplateError {
             kind => kind.to_string(),
         };
         let detail = error.detail().map(|detail| format!(": {detail}")).unwrap_or_default();
-        let source = text.lines().nth(line.wrapping_sub(1)).map(|source| format!(" in `{}`", source.trim())).unwrap_or_default();
-        TemplateError { name: name.to_owned(), line, message: format!("{kind}{detail}{source}") }
+        let source = text.lines().nth(line.wrapping_sub(1));
+        let quoted = source.map(|source| format!(" in `{}`", source.trim())).unwrap_or_default();
+        // The text around the tags may have any characters.
+        let tags = source.and_then(|source| source.get(source.find('{')?..)).filter(|_| error.kind() == ErrorKind::SyntaxError);
+        let advice = tags.and_then(lookalike_advice).map(|advice| format!("; {advice}")).unwrap_or_default();
+        TemplateError { name: name.to_owned(), line, message: format!("{kind}{detail}{quoted}{advice}") }
     }
 }
 
@@ -108,9 +117,24 @@ impl Template {
         environment.set_formatter(|out, state, value| escape_formatter(out, state, &spelled_as_json(value)?));
         environment.add_filter("string", |state: &State, value: &Value| filters::string(state, &spelled_as_json(value)?));
         environment.add_filter("join", join);
+        environment.add_filter("bool", text_filters::boolean);
+        environment.add_filter("fromjson", text_filters::from_json);
         environment.set_fuel(Some(FUEL));
         environment.add_template_owned(name.to_owned(), text.clone()).map_err(|error| TemplateError::new(name, &text, &error))?;
         Ok(Template { environment, name: name.to_owned() })
+    }
+
+    /// Parses the content of a file. An empty one is a mistake: an editor is saving it, or a deployment has failed.
+    ///
+    /// # Errors
+    /// The text is not a valid template, or has only white space.
+    pub fn of_file(path: &Path, text: String) -> Result<Self, TemplateError> {
+        let name = path.display().to_string();
+        if text.trim().is_empty() {
+            let message = "the file is empty; if the output should be empty, write a comment in it: {# nothing #}".to_owned();
+            return Err(TemplateError { name, line: 1, message });
+        }
+        Template::new(&name, text)
     }
 
     /// Lets the template call a function. Its error ends the rendering.

@@ -14,16 +14,20 @@ pub struct WatchArgs {
     /// What to watch: services, members, kv/PREFIX, app/NAME or srv/NAME. A template needs none
     #[arg(value_name = "LIST", required_unless_present = "template")]
     pub list: Option<Source>,
-    /// Jinja template for the output. It can use key(NAME), keys(PREFIX), service(NAME), app(NAME), srv(NAME), services, members, and LIST
-    #[arg(long, value_name = "FILE")]
-    pub template: Option<PathBuf>,
-    /// File to write. It keeps its mode, owner, ACL and links. Default: standard output
-    #[arg(long, value_name = "FILE", requires = "template")]
-    pub output: Option<PathBuf>,
-    /// Shell command that tests the new file, $HIVEMIND_FILE, before it is installed
+    /// Jinja template for the output. It can use key(NAME), keys(PREFIX), service(NAME), app(NAME), srv(NAME), env(NAME), services, members,
+    /// host, and LIST. Repeat it with --output for several files
+    #[arg(long = "template", id = "template", value_name = "FILE")]
+    pub templates: Vec<PathBuf>,
+    /// File to write, one for each template. It keeps its mode, owner, ACL and links. Default: standard output
+    #[arg(long = "output", id = "output", value_name = "FILE", requires = "template")]
+    pub outputs: Vec<PathBuf>,
+    /// Mode of the files, such as 600: once for all, or once for each. Default: that of the file, or 644 for a new one
+    #[arg(long = "mode", id = "mode", value_name = "MODE", requires = "output", value_parser = parse_mode)]
+    pub modes: Vec<u32>,
+    /// Shell command that tests the new file, $HIVEMIND_FILE, before it is installed. Several are $HIVEMIND_FILE_1, $HIVEMIND_FILE_2 and so on
     #[arg(long, value_name = "COMMAND", requires = "output")]
     pub check: Option<String>,
-    /// Shell command to run after the file has changed. If it fails, the last good file returns. Without a template, it gets the list as
+    /// Shell command to run once after files have changed. If it fails, the last good files return. Without a template, it gets the list as
     /// JSON on standard input
     #[arg(long, value_name = "COMMAND")]
     pub exec: Option<String>,
@@ -42,4 +46,15 @@ pub struct WatchArgs {
     /// Kill a command that takes longer
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_duration)]
     pub timeout: Duration,
+}
+
+/// A mode as for chmod, in octal digits.
+fn parse_mode(text: &str) -> Result<u32, &'static str> {
+    let digits = text.strip_prefix("0o").unwrap_or(text);
+    let mode = u32::from_str_radix(digits, 8).ok().filter(|mode| *mode <= 0o777 && digits.len() >= 3);
+    let mode = mode.ok_or("write three octal digits, such as 600 or 640")?;
+    if mode & 0o400 == 0 {
+        return Err("the owner must be able to read the file, to compare it with new text; write a mode such as 600");
+    }
+    Ok(mode)
 }

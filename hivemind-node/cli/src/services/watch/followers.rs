@@ -10,9 +10,11 @@ use hivemind_api::model::SyncCompleted;
 use hivemind_supervisor::Backoff;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{sleep, timeout};
 
 use super::args::WatchArgs;
-use super::source::{Change, Items, Source};
+use super::own_host::OwnHost;
+use super::source::{Change, Item, Items, Source};
 use crate::connection::client::{ApiClient, with_parameter};
 use crate::connection::event_follower::{LostEvent, Reconnection, stream_keys};
 use crate::error::CliError;
@@ -22,6 +24,12 @@ use crate::terminal::printer::Printer;
 const RECONNECT_DELAYS: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 /// A request for the next state waits this long. Afterwards, another one follows.
 const POLL: Duration = Duration::from_secs(15);
+/// The time between two requests for the own host.
+const OWN_HOST_INTERVAL: Duration = Duration::from_secs(2);
+/// A secret may be revoked a little before its file is replaced. After this time, the refusal ends the command.
+const NEW_SECRET_TIMEOUT: Duration = Duration::from_mins(1);
+/// The time between two looks at that file.
+const NEW_SECRET_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The sources of which the node has sent a complete list.
 pub(super) type Lists = BTreeMap<Source, Arc<Items>>;
@@ -89,17 +97,43 @@ impl Follower {
     async fn run(self) -> CliError {
         let (args, printer) = (&self.shared.args, Printer::new(false));
         // Templates and commands need the passwords. The printed list may end up in a log.
-        let path = self.source.path(args.template.is_some() || args.exec.is_some());
+        let path = self.source.path(!args.templates.is_empty() || args.exec.is_some());
         let mut reconnection = Reconnection::new(&printer, RECONNECT_DELAYS);
         loop {
-            let Err(error) = match self.source.has_events() {
-                true => self.receive(&path, &mut reconnection).await,
-                false => self.poll(&path, &mut reconnection).await,
+            let secret = self.shared.client.secret();
+            let Err(error) = match &self.source {
+                Source::OwnHost => self.poll_own_host(&mut reconnection).await,
+                source if source.has_events() => self.receive(&path, &mut reconnection).await,
+                _ => self.poll(&path, &mut reconnection).await,
             };
+            let has_worked = self.shared.lists.borrow().contains_key(&self.source);
             match error {
                 CliError::NoAnswer(reason) if !args.once => reconnection.wait(&reason).await,
+                CliError::Refused(reason) if has_worked && secret.is_some() && !args.once => {
+                    printer.note(&format!("{reason}; waiting for a new secret in the credential file"));
+                    if timeout(NEW_SECRET_TIMEOUT, self.wait_for_other_secret(secret)).await.is_err() {
+                        return CliError::Refused(reason);
+                    }
+                }
                 error => return error,
             }
+        }
+    }
+
+    async fn wait_for_other_secret(&self, refused: Option<String>) {
+        while self.shared.client.secret() == refused {
+            sleep(NEW_SECRET_INTERVAL).await;
+        }
+    }
+
+    /// Asks for the own host again and again, until the node does not answer.
+    async fn poll_own_host(&self, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
+        loop {
+            if let Some(host) = OwnHost::fetch(&self.shared.client).await? {
+                self.replace(Items::from([(String::new(), Item::of(&host))]));
+            }
+            reconnection.connected();
+            sleep(OWN_HOST_INTERVAL).await;
         }
     }
 

@@ -1,8 +1,10 @@
-//! `hivemind watch`: renders a file or runs a command whenever data of the cluster changes.
+//! `hivemind watch`: renders files or runs a command whenever data of the cluster changes.
 
 mod args;
+mod files;
 mod followers;
 mod output;
+mod own_host;
 mod rendering;
 mod source;
 
@@ -35,10 +37,11 @@ const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs until SIGTERM. With `--once`, until the first output has succeeded or failed.
 pub(crate) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), CliError> {
-    let output = Output::new(args)?;
     // JSON escapes control characters itself. In templates, texts of other hosts must not add lines.
-    let printer = Printer::new(args.template.is_none());
-    let (followers, lists) = Followers::new(ApiClient::new(server, &printer)?, args);
+    let printer = Printer::new(args.templates.is_empty());
+    let client = ApiClient::new(server, &printer)?;
+    let output = Output::new(args, client.clone())?;
+    let (followers, lists) = Followers::new(client, args);
     Watcher { args, followers, lists, output, printer: &printer, service_manager: ServiceNotifier::from_environment() }.run().await
 }
 

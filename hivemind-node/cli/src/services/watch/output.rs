@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
-use std::path::PathBuf;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
 
-use hivemind_config_file::{ConfigFile, Installed, ShellCommand};
-use tokio::time::sleep;
+use hivemind_config_file::ShellCommand;
 
 use super::args::WatchArgs;
+use super::files::Files;
 use super::followers::Lists;
 use super::rendering::{NoOutput, read_template, render};
 use super::source::{Items, Source};
+use crate::connection::client::ApiClient;
+use crate::data::kv::Table;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
-
-/// The time between two looks whether the file still exists.
-const LOST_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+use crate::value_parsers::is_standard_output;
 
 /// What to do with the list.
 pub(super) enum Output {
@@ -26,46 +25,34 @@ pub(super) enum Output {
     Command { command: ShellCommand, last: Option<Vec<u8>> },
     /// Prints the rendered template.
     Text { template: PathBuf },
-    /// Renders the template to a file.
-    File { template: PathBuf, path: PathBuf, file: Box<ConfigFile> },
+    /// Renders templates to files.
+    Files(Box<Files>),
 }
 
 impl Output {
-    /// Also checks the template.
-    pub(super) fn new(args: &WatchArgs) -> Result<Self, CliError> {
+    /// Also checks the templates.
+    pub(super) fn new(args: &WatchArgs, client: ApiClient) -> Result<Self, CliError> {
         let command = |text: &String| ShellCommand::from(text.as_str()).time_limit(args.timeout).prints();
-        if let Some(template) = &args.template {
+        for template in &args.templates {
             read_template(template).map_err(CliError::Usage)?;
-            if args.output.as_ref().is_some_and(|output| output.canonicalize().ok() == template.canonicalize().ok()) {
-                return Err(CliError::Usage("--output would replace the template; choose another file".to_owned()));
-            }
         }
-        if args.template.is_some() && args.output.is_none() && args.exec.is_some() {
-            return Err(CliError::Usage("--exec after a --template needs --output FILE: it runs when that file has changed".to_owned()));
-        }
-        Ok(match (args.template.clone(), args.output.clone(), &args.exec) {
-            (Some(template), Some(path), exec) => {
-                let mut file = ConfigFile::new(&path);
-                if let Some(check) = &args.check {
-                    file = file.check(command(check));
-                }
-                if let Some(exec) = exec {
-                    file = file.reload(command(exec));
-                }
-                Output::File { template, path, file: Box::new(file) }
+        let prints = args.outputs.len() <= 1 && args.outputs.iter().all(|path| is_standard_output(path));
+        let needs_file = args.exec.is_some() || args.check.is_some() || !args.modes.is_empty();
+        match (args.templates.as_slice(), &args.exec) {
+            ([], Some(exec)) => Ok(Output::Command { command: command(exec), last: None }),
+            ([], None) => Ok(Output::Changes(Items::new())),
+            ([_], _) if prints && needs_file => {
+                Err(CliError::Usage("after a --template, --exec, --check and --mode need --output FILE: they are for that file".to_owned()))
             }
-            (Some(template), None, _) => Output::Text { template },
-            (None, _, Some(exec)) => Output::Command { command: command(exec), last: None },
-            (None, _, None) => Output::Changes(Items::new()),
-        })
+            ([template], _) if prints => Ok(Output::Text { template: template.clone() }),
+            _ => Ok(Output::Files(Box::new(Files::new(args, Table::new(client, None), command)?))),
+        }
     }
 
-    /// Waits until the file that was written is missing. Never returns without a file.
+    /// Waits until a file that was written is missing. Never returns without files.
     pub(super) async fn lost(&self) {
-        let Output::File { path, .. } = self else { return pending().await };
-        while path.try_exists().unwrap_or(true) {
-            sleep(LOST_CHECK_INTERVAL).await;
-        }
+        let Output::Files(files) = self else { return pending().await };
+        files.lost().await;
     }
 
     /// Writes, passes on or prints `list` and what a template needs. Does nothing if that has not changed. Adds the sources to `used`.
@@ -80,11 +67,7 @@ impl Output {
         let list = list
             .map(|source| lists.get(source).map(|items| (source, items)).ok_or_else(|| NoOutput::WaitsFor(source.clone())))
             .transpose()?;
-        let data = list.map(|(source, items)| source.data(items));
-        let mut render = |template: &PathBuf| {
-            let data = data.as_ref().map(|data| serde_json::from_str(data.get())).transpose().map_err(failed)?;
-            render(template, data.unwrap_or_default(), &lists, used)
-        };
+        let mut render = |template: &Path| render(template, list.map(|(source, _)| source), &lists, used);
         match self {
             Output::Changes(printed) => {
                 let Some((source, items)) = list else { return Ok(()) };
@@ -98,7 +81,7 @@ impl Output {
                 Ok(())
             }
             Output::Command { command, last } => {
-                let json = data.as_ref().map(|data| data.get().as_bytes().to_vec());
+                let json = list.map(|(source, items)| source.data(items).get().as_bytes().to_vec());
                 if *last == json {
                     return Ok(());
                 }
@@ -107,12 +90,11 @@ impl Output {
                 *last = json;
                 Ok(())
             }
-            Output::Text { template } => printer.text(&render(template)?).map_err(unprinted),
-            Output::File { template, path, file } => {
-                if file.install(render(template)?).await.map_err(failed)? == Installed::Changed {
-                    printer.note(&format!("updated {}", path.display()));
-                }
-                Ok(())
+            Output::Text { template } => printer.text(&render(template)?.text).map_err(unprinted),
+            Output::Files(files) => {
+                // Each template asks for its sources, also if an earlier one waits.
+                let rendered: Vec<_> = files.templates().map(render).collect();
+                files.install(&rendered.into_iter().collect::<Result<Vec<_>, _>>()?, printer).await.map_err(failed)
             }
         }
     }

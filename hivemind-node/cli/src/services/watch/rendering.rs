@@ -3,6 +3,7 @@
 //! A rendering stops at the first source that has not arrived. The watcher then follows that source too, and renders again.
 
 use std::collections::BTreeSet;
+use std::env::VarError;
 use std::fs;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,13 +25,21 @@ const MAX_SOURCES: usize = 200;
 type Function = fn(&Reader, &str, Option<&Value>) -> Result<Value, String>;
 
 /// The functions of templates. Each has a name as its argument, and some have a second one.
-const FUNCTIONS: [(&str, Function); 6] = [("key", key), ("keys", keys), ("service", service), ("near", near), ("app", app), ("srv", srv)];
+const FUNCTIONS: [(&str, Function); 7] =
+    [("key", key), ("keys", keys), ("service", service), ("near", near), ("app", app), ("srv", srv), ("env", env)];
 
 /// Why a rendering has not produced an output.
 pub(super) enum NoOutput {
     /// This source has not arrived, or does not exist yet.
     WaitsFor(Source),
     Failed(String),
+}
+
+/// The result of a template.
+pub(super) struct Rendered {
+    pub(super) text: String,
+    /// The keys that the template has read.
+    pub(super) keys: Vec<String>,
 }
 
 /// Gives a template its data, and notes what it has used.
@@ -137,16 +146,30 @@ fn srv(reader: &Reader, name: &str, _: Option<&Value>) -> Result<Value, String> 
     reader.items(Source::Hosts(EntryName::new(name).map_err(|error| error.to_string())?), "").map(Value::from)
 }
 
-/// Renders a template with `data` as its variables, and adds the sources that it has asked for to `used`.
-pub(super) fn render(path: &Path, mut data: Map<String, Value>, lists: &Lists, used: &mut BTreeSet<Source>) -> Result<String, NoOutput> {
+/// A variable of the environment of this process. Without a default, it must be set.
+fn env(_: &Reader, name: &str, default: Option<&Value>) -> Result<Value, String> {
+    match std::env::var(name) {
+        Ok(text) => Ok(text.into()),
+        Err(VarError::NotPresent) => {
+            default.cloned().ok_or_else(|| format!("the variable {name} is not set; set it, or give env() a default"))
+        }
+        Err(VarError::NotUnicode(_)) => Err(format!("the variable {name} is not UTF-8")),
+    }
+}
+
+/// Renders a template, and adds the sources that it has asked for to `used`. The data of `list` become its variables.
+pub(super) fn render(path: &Path, list: Option<&Source>, lists: &Lists, used: &mut BTreeSet<Source>) -> Result<Rendered, NoOutput> {
+    let data = list.and_then(|source| Some(source.data(lists.get(source)?)));
+    let data = data.map(|data| serde_json::from_str(data.get())).transpose().map_err(|error| NoOutput::Failed(error.to_string()))?;
+    let mut data: Map<String, Value> = data.unwrap_or_default();
     let mut template = read_template(path).map_err(NoOutput::Failed)?;
     let reader = Arc::new(Reader { lists: lists.clone(), state: Mutex::default() });
     for (name, function) in FUNCTIONS {
         let reader = Arc::clone(&reader);
         template.add_function(name, move |arguments| match arguments {
             [Value::String(first)] => function(&reader, first, None),
-            [Value::String(first), second] if matches!(name, "key" | "service" | "near") => function(&reader, first, Some(second)),
-            _ => Err(format!("write {name}(\"NAME\"); only key(), service() and near() have a second argument")),
+            [Value::String(first), second] if matches!(name, "key" | "service" | "near" | "env") => function(&reader, first, Some(second)),
+            _ => Err(format!("write {name}(\"NAME\"); only key(), service(), near() and env() have a second argument")),
         });
     }
     let mut render = || {
@@ -155,11 +178,17 @@ pub(super) fn render(path: &Path, mut data: Map<String, Value>, lists: &Lists, u
                 data.insert(name.to_owned(), reader.items(source, "")?.into());
             }
         }
+        if template.uses("host") && !data.contains_key("host") {
+            data.insert("host".to_owned(), reader.items(Source::OwnHost, "")?.pop().unwrap_or_default());
+        }
         template.render(&data).map_err(|error| format!("{error}; correct the template: the last output stays"))
     };
     let (rendered, reads) = (render(), std::mem::take(&mut *reader.state()));
+    let of_keys = reads.used.iter().chain(list).filter(|source| matches!(source, Source::Key(_) | Source::Keys(_)));
+    let keys = of_keys.filter_map(|source| lists.get(source)).flat_map(|items| items.keys().cloned()).collect();
     used.extend(reads.used.into_iter().take(MAX_SOURCES));
-    rendered.map_err(|error| reads.missing.map_or(NoOutput::Failed(error), NoOutput::WaitsFor))
+    let text = rendered.map_err(|error| reads.missing.map_or(NoOutput::Failed(error), NoOutput::WaitsFor))?;
+    Ok(Rendered { text, keys })
 }
 
 /// Reads the template again for each change, so that an edited one needs no restart.
@@ -171,5 +200,5 @@ pub(super) fn read_template(path: &Path) -> Result<Template, String> {
         ));
     }
     let text = hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
-    Template::new(&path.display().to_string(), text).map_err(|error| error.to_string())
+    Template::of_file(path, text).map_err(|error| error.to_string())
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix};
-use hivemind_api::model::{ListedInstance, Member, Record, RegisteredHost};
+use hivemind_api::model::{ListedInstance, Located, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::{ServerSentEvent, percent_encoded};
 use serde::Serialize;
@@ -30,6 +30,8 @@ pub enum Source {
     Keys(String),
     /// The key with exactly this name.
     Key(String),
+    /// The host of the node. Only templates read it.
+    OwnHost,
 }
 
 /// An item as its JSON text, so that numbers keep their digits.
@@ -43,9 +45,17 @@ impl PartialEq for Item {
 }
 
 impl Item {
-    fn of(item: &impl Serialize) -> Self {
+    pub(super) fn of(item: &impl Serialize) -> Self {
         Item(to_raw_value(item).expect("the types of the API have string keys"))
     }
+}
+
+/// An instance or a member. The API leaves out empty labels, but in a template a missing field is an error.
+#[derive(Serialize)]
+struct Labeled<'a, T> {
+    #[serde(flatten)]
+    item: &'a T,
+    labels: BTreeMap<String, String>,
 }
 
 /// The items of a source, by a key that identifies and sorts them. An object is one item, or none if it does not exist.
@@ -80,6 +90,7 @@ impl Source {
         match self {
             Source::Services => "/api/v1/services".to_owned(),
             Source::Members => "/api/v1/members".to_owned(),
+            Source::OwnHost => "/api/v1/status".to_owned(),
             Source::Application(name) => format!("/app/{name}"),
             Source::Hosts(service) => format!("/srv/{service}?passwords={}", if shows_passwords { "shown" } else { "hidden" }),
             // With a filter, a key that the reader may not see is refused, and does not seem to be missing.
@@ -99,7 +110,7 @@ impl Source {
             Source::Services => "service",
             Source::Members => "member",
             Source::Application(_) => "application",
-            Source::Hosts(_) => "host",
+            Source::Hosts(_) | Source::OwnHost => "host",
             Source::Keys(_) | Source::Key(_) => "record",
         }
     }
@@ -110,14 +121,16 @@ impl Source {
             Source::Services => {
                 let mut listed: ListedInstance = client.parse_event(event)?;
                 std::sync::Arc::make_mut(&mut listed.detail).reason = None;
+                let labels = std::mem::take(&mut listed.labels);
                 let instance = &listed.detail.instance;
                 let id = listed.detail.identity.as_ref().map_or("", |identity| &identity.id);
                 let key = format!("{}/{}/{:05}{id}", instance.name, instance.host, instance.port);
-                Some(Change { key, item: Item::of(&listed), is_listed: instance.served })
+                Some(Change { key, item: Item::of(&Labeled { item: &listed, labels }), is_listed: instance.served })
             }
             Source::Members => {
-                let member: Member = client.parse_event(event)?;
-                Some(Change { item: Item::of(&member), key: member.name, is_listed: true })
+                let mut member: Located<Member> = client.parse_event(event)?;
+                let labels = std::mem::take(&mut member.labels);
+                Some(Change { item: Item::of(&Labeled { item: &member, labels }), key: member.item.name, is_listed: true })
             }
             // A value keeps its line breaks.
             Source::Keys(_) | Source::Key(_) => {
@@ -127,7 +140,7 @@ impl Source {
                 restore_key(&mut record);
                 (!is_other).then(|| Change { item: Item::of(&record), key: record.subject, is_listed: true })
             }
-            Source::Application(_) | Source::Hosts(_) => None,
+            Source::Application(_) | Source::Hosts(_) | Source::OwnHost => None,
         })
     }
 
@@ -147,7 +160,7 @@ impl Source {
             Source::Application(_) => return Item::of(&items.values().next()).0,
             Source::Services => "services",
             Source::Members => "members",
-            Source::Hosts(_) => "hosts",
+            Source::Hosts(_) | Source::OwnHost => "hosts",
             Source::Keys(_) | Source::Key(_) => "records",
         };
         Item::of(&BTreeMap::from([(name, items.values().collect::<Vec<_>>())])).0
@@ -166,6 +179,7 @@ impl Source {
         match self {
             Source::Application(name) => format!("the application {name} does not exist yet; create it with `hivemind app set`"),
             Source::Key(key) => format!("the key {key} does not exist; set it, or give key() a default as its second argument"),
+            Source::OwnHost => "the node is not a member yet; see `hivemind status`".to_owned(),
             _ => format!("the node does not know all {}s yet; see `hivemind status`", self.item_name()),
         }
     }

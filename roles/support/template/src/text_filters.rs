@@ -1,0 +1,31 @@
+//! Filters that parse a text, such as the value of a key.
+
+use hivemind_types::text_file::trimmed;
+use minijinja::value::{Serde, Value};
+use minijinja::{Error, ErrorKind, State, filters};
+
+const TRUE: [&str; 6] = ["true", "yes", "on", "1", "t", "y"];
+const FALSE: [&str; 7] = ["false", "no", "off", "0", "f", "n", ""];
+
+/// The filter `bool`. That of minijinja takes each text that is not empty as true, also `false`.
+pub(crate) fn boolean(state: &State, value: &Value) -> Result<bool, Error> {
+    let Some(text) = value.as_str() else { return filters::bool(state, value) };
+    match trimmed(text).to_ascii_lowercase().as_str() {
+        word if TRUE.contains(&word) => Ok(true),
+        word if FALSE.contains(&word) => Ok(false),
+        // The text may be a secret, so the error does not repeat it.
+        _ => Err(Error::new(ErrorKind::InvalidOperation, "the filter bool needs true, false, yes, no, on, off, 1 or 0")),
+    }
+}
+
+/// The filter `fromjson`. Other values than texts stay as they are, so that the default of a key can be a list or a map.
+pub(crate) fn from_json(value: &Value) -> Result<Value, Error> {
+    if value.is_undefined() {
+        return Err(ErrorKind::UndefinedError.into());
+    }
+    let Some(text) = value.as_str() else { return Ok(value.clone()) };
+    match serde_json::from_str::<serde_json::Value>(trimmed(text)) {
+        Ok(parsed) => Ok(Value::from(Serde(parsed))),
+        Err(error) => Err(Error::new(ErrorKind::InvalidOperation, format!("the text is not JSON ({error})"))),
+    }
+}
