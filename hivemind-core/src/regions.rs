@@ -94,6 +94,7 @@ impl Region {
 
 impl ReplicatedData for Region {
     const KIND: &'static str = RegionState::KIND;
+    const MAX_RESULT_BYTES: usize = RegionState::MAX_RESULT_BYTES;
 
     type Query = RegionQuery;
     type Topic = RegionTopic;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::config::{ConsumerConfig, ReaderSecret};
 use super::delivery::{Delivery, FailedRecord, Settlement};
-use super::names::{StreamName, SubjectFilter};
+use super::names::{SHORT_BYTES, StreamName, SubjectFilter};
 use super::pending::{Pending, PendingRecords, PendingState, record_size};
 use super::record::{Record, Revision};
 use super::store::ReadError;
@@ -26,6 +26,8 @@ use crate::record_map::Records;
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
+/// The maximum size of those in an answer.
+const MAX_LISTED_BYTES: u64 = 1 << 20;
 /// The approximate size of a consumer without its records and its secret, in bytes.
 const CONSUMER_BYTES: u64 = 1_024;
 /// The maximum number of records that a consumer tracks one by one.
@@ -132,7 +134,7 @@ impl Consumer {
     pub(super) fn size(&self) -> u64 {
         let secret_bytes = self.config.secret.as_ref().map_or(0, |secret| secret.as_str().len());
         // The fixed size includes a short filter.
-        let filter_bytes = self.config.filter.as_str().len().saturating_sub(crate::subject_limits::SHORT_BYTES);
+        let filter_bytes = self.config.filter.as_str().len().saturating_sub(SHORT_BYTES);
         CONSUMER_BYTES + (secret_bytes + filter_bytes) as u64 + self.record_bytes()
     }
 
@@ -441,7 +443,7 @@ impl Consumer {
         let mut bytes = 0;
         let fitting = self.failed.iter().rev().take_while(|failed| {
             bytes += record_size(&failed.subject);
-            bytes <= crate::query::MAX_ANSWER_BYTES
+            bytes <= MAX_LISTED_BYTES
         });
         self.failed.iter().skip(self.failed.len() - fitting.count())
     }

@@ -21,7 +21,7 @@ use super::command::{RegionCommand, RegionResult};
 use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{Record, Revision};
-use crate::error::Fault;
+use crate::error::{Fault, RegionError};
 use crate::operation::{MAX_BATCH, Operation, Rules, Upkeep};
 use crate::record::NewRecord;
 use crate::store::ReadError;
@@ -37,7 +37,6 @@ pub use crate::names::SESSIONS_TABLE;
 pub use crate::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
 pub use crate::retry::{RequestKey, RequestStep, Sender};
 pub use crate::session::{Session, SessionCommand};
-pub use crate::subject_limits::refusal_of_long_subject;
 pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 
 const MARKER: u8 = 200;
@@ -185,6 +184,11 @@ impl From<RegionCommand> for Operation {
 /// `None`: the bytes are malformed, or of a newer version.
 pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
     decode_part(bytes, false)
+}
+
+/// Explains why a leader has taken an encoded command for invalid, if the reason is a long subject.
+pub fn refusal_of_long_subject(command: &[u8]) -> Option<RegionError> {
+    decode_operation(command)?.check_released_lengths().err()
 }
 
 /// Like [`decode_operation`], but the records of a write borrow their bodies from the command.

@@ -3,13 +3,14 @@
 use smol_str::SmolStr;
 use thiserror::Error;
 
-use crate::subject_limits::{SHORT_BYTES, written_length};
-
 /// The table with a key for each session. No stream of a user can have this name.
 pub const SESSIONS_TABLE: &str = ".sessions";
 
 /// The folder whose keys protect paths. No other key has an empty part, so none of an earlier version is in it.
 pub const PROTECTED: &str = ".protected//";
+
+/// The maximum size of a subject or filter without the feature `records-3`.
+pub(crate) const SHORT_BYTES: usize = 512;
 
 /// Readers wait for changes in folders up to this depth. One of a deeper folder also wakes for its neighbors, and then waits again.
 /// Otherwise the write of a key with 2,000 parts would copy it 2,000 times.
@@ -117,6 +118,17 @@ pub enum SubjectError {
     /// Tokens follow `>`.
     #[error("'>' stands for all remaining parts, so it must be the last one")]
     NotLast,
+}
+
+/// The length of a key as its user has written it, in bytes.
+///
+/// A table stores a space or control character as its symbol, and adds `∅` to a part that is empty or a wildcard. These escapes do not
+/// count, and neither does the folder of the marks. So the stored form can be four times as long.
+fn written_length(text: &str) -> usize {
+    let text = text.strip_prefix(PROTECTED).unwrap_or(text);
+    let symbols = text.chars().filter(|char| matches!(char, '␀'..='␠')).count();
+    let marks = text.split('/').filter(|part| matches!(*part, "∅" | "*∅" | ">∅")).count();
+    text.len() - symbols * ('␠'.len_utf8() - 1) - marks * '∅'.len_utf8()
 }
 
 fn check_length(text: &str) -> Result<(), SubjectError> {

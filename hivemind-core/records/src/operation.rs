@@ -13,6 +13,7 @@ use crate::attributes::{Entry, SessionId};
 use crate::host_queues::{QueueLength, QueuedBatch};
 use crate::retry::{RequestKey, RequestStep};
 use crate::session::SessionCommand;
+use crate::subject_limits::check_bytes;
 use crate::transaction::Transaction;
 use crate::{
     ConsumerConfig, NewRecord, RUNS_STREAM, ReadStart, ReaderSecret, RegionError, Revision, RevisionSet, RunCommand, RunError, Settlement,
@@ -111,6 +112,16 @@ impl Operation {
             | Operation::Fetch { with_records: false, .. }
             | Operation::Runs(_)
             | Operation::Upkeep(Upkeep::BeginTerm | Upkeep::Expire) => Rules::First,
+        }
+    }
+
+    /// Fails if released versions know the operation, but cannot decode its subjects.
+    pub(crate) fn check_released_lengths(&self) -> Result<(), RegionError> {
+        match self {
+            Operation::Write { records, .. } => records.iter().try_for_each(|record| check_bytes(record.subject.as_str())),
+            Operation::Renew { subject, .. } => check_bytes(subject.as_str()),
+            Operation::ConfigureConsumer { config, .. } => check_bytes(config.filter.as_str()),
+            _ => Ok(()),
         }
     }
 

@@ -18,6 +18,7 @@ use super::stored::StoredRecord;
 use super::stream::{Stream, StreamStatus};
 use super::topic::RegionTopic;
 use crate::access::Access;
+use crate::subject_limits::check_bytes;
 
 /// The maximum number of records in an answer.
 const MAX_RECORDS: usize = 10_000;
@@ -107,6 +108,21 @@ impl RegionQuery {
             RegionQuery::ReaderSecret { stream, .. } => Some((stream.clone(), Right::Write)),
             RegionQuery::Runs(_) => Some((StreamName::new(RUNS_STREAM).expect("a valid name"), Right::Read)),
             RegionQuery::Streams => None,
+        }
+    }
+
+    /// Checks that a voter without the feature `records-3` can decode the query.
+    ///
+    /// # Errors
+    /// [`RegionError::InvalidSubject`] names the feature.
+    pub fn check_released_lengths(&self) -> Result<(), RegionError> {
+        match self {
+            RegionQuery::Newest { filter, after, .. } => {
+                check_bytes(filter.as_str())?;
+                check_bytes(after.as_ref().map_or("", Subject::as_str))
+            }
+            RegionQuery::Records { filter, .. } | RegionQuery::Runs(RunQuery::List { filter, .. }) => check_bytes(filter.as_str()),
+            _ => Ok(()),
         }
     }
 
