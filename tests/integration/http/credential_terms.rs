@@ -18,7 +18,7 @@ async fn a_region_ends_secrets_by_its_own_clock_and_never_admits_monitoring() {
     let cluster = Cluster::bootstrap(loopback()).await;
     let node = cluster.voter.handle();
     let label = Label::new("shop").unwrap();
-    let old = node.create_expiring_credential(label.clone(), None, Grants::everything(), Duration::from_hours(2)).await.unwrap();
+    let old = node.issue_credential(label.clone(), None, Grants::everything(), Some(Duration::from_hours(2)), None).await.unwrap();
     let new = node.rotate_credential(old.id, Duration::from_hours(1)).await.unwrap();
     let monitoring = node.create_monitoring_credential(label, None).await.unwrap();
     node.propose_operation(ControlOperation::SwitchGrants { are_on: false }).await;

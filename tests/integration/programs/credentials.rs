@@ -310,3 +310,31 @@ fn each_kind_of_end_date_has_a_metric_and_only_a_near_one_is_a_problem() {
     write_certificate(90);
     wait_for_problems(0);
 }
+
+#[test]
+fn an_adopted_secret_works_and_is_stored_only_as_a_hash() {
+    const SECRET: &str = "6f0c1d52-7d11-4000-8000-1b7e7c1d9a01";
+    let voter = Voter::new();
+    let daemon = voter.start();
+    let file = voter.host.path("adopted");
+    let adopt = |content: &str| {
+        std::fs::write(&file, content).unwrap();
+        voter.host.hivemind(&["credential", "create", "shop", "--grant", "write global/kv/shop", "--secret-file", file.to_str().unwrap()])
+    };
+    assert_eq!([adopt("").status, adopt("two words").status], [2, 2]);
+    adopt(&format!("\u{feff}{SECRET}\r\n")).success();
+    assert_eq!(adopt(SECRET).status, 1, "two credentials cannot have one secret");
+    let set = |key: &str| voter.host.hivemind(&["kv", "set", key, "1", "--credential-file", file.to_str().unwrap()]).status;
+    assert_eq!([set("shop/size"), set("other")], [0, 1]);
+    assert!(!daemon.stop().contains(SECRET));
+    let mut folders = vec![std::path::PathBuf::from(voter.host.data_dir())];
+    while let Some(folder) = folders.pop() {
+        for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.is_file() {
+                assert!(!String::from_utf8_lossy(&std::fs::read(&path).unwrap()).contains(SECRET), "{}", path.display());
+            }
+        }
+    }
+}

@@ -138,6 +138,58 @@ pub struct CredentialOptions {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
     #[schemars(range(min = 1, max = MAX_SECONDS))]
     pub ttl_s: Option<u64>,
+    /// A secret that programs have already, such as a token of Consul. The cluster stores only its hash. Default: a new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>", regex(pattern = "^[A-Za-z0-9._~+/=-]{1,256}$"))]
+    pub secret: Option<AdoptedSecret>,
+}
+
+/// A secret that another system has issued. It fits into the header `Authorization`. `Debug` hides it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String")]
+pub struct AdoptedSecret(String);
+
+impl AdoptedSecret {
+    /// The secret as text. Never log it.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl TryFrom<String> for AdoptedSecret {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~+/=".contains(&byte);
+        if !(1..=256).contains(&text.len()) || !text.bytes().all(is_allowed) {
+            return Err("a secret has 1 to 256 letters, digits and characters of -._~+/=");
+        }
+        Ok(AdoptedSecret(text))
+    }
+}
+
+impl std::fmt::Debug for AdoptedSecret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("AdoptedSecret")
+    }
+}
+
+/// What a credential allows from now on. Omitted fields do not change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "CredentialRights")]
+pub struct RightsChange {
+    /// What it allows, except for records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub right: Option<Right>,
+    /// Whether it loses its right if `right` is omitted. It then has only its grants.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_right: bool,
+    /// All grants on records, such as `write global/orders` or `read */*`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    pub grants: Option<Vec<String>>,
 }
 
 /// The new lifetime of a credential.

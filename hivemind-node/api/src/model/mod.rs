@@ -53,7 +53,8 @@ pub use configs::{
     SectionSummary, ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,
 };
 pub use credentials::{
-    CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody, RotationBody, WithDetail,
+    AdoptedSecret, CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody, RightsChange,
+    RotationBody, WithDetail,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use ephemeral::{AdmittedHostDetails, MaybeEphemeral, TokenDetails, TokenOptions};

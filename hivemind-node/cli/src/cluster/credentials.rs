@@ -1,9 +1,11 @@
 //! `hivemind credential`: credentials for the HTTP API.
 
+use std::path::{Path, PathBuf};
+
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions, CredentialRights, LifetimeBody, NewCredential,
-    RevokeResult, Right, RotationBody, WithDetail,
+    AdoptedSecret, ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions, CredentialRights, LifetimeBody,
+    NewCredential, RevokeResult, Right, RotationBody, WithDetail,
 };
 use hivemind_core::duration_text;
 use hivemind_core::wire::access::Label;
@@ -87,6 +89,9 @@ pub struct CreateArgs {
     /// Lifetime, such as 90d. Default: it does not expire
     #[arg(long, value_name = "TIME", value_parser = parse_lifetime)]
     ttl: Option<Lifetime>,
+    /// Use the secret in this file, which programs have already, instead of a new one
+    #[arg(long, value_name = "FILE", conflicts_with = "monitoring")]
+    secret_file: Option<PathBuf>,
 }
 
 /// The lifetime of a credential in seconds. `None`: it does not expire.
@@ -138,7 +143,14 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
     body.grants = (args.no_grants || !grants.is_empty()).then_some(grants);
     body.monitoring = args.monitoring;
     body.ttl_s = args.ttl.and_then(|ttl| ttl.0);
+    body.secret = args.secret_file.as_deref().map(read_secret).transpose()?;
     print_secret(&client.post("/api/v1/credentials", &body).await?, printer)
+}
+
+fn read_secret(file: &Path) -> Result<AdoptedSecret, CliError> {
+    let unusable = |reason: String| CliError::Usage(format!("cannot use the secret in {}: {reason}", file.display()));
+    let text = hivemind_atomic_file::read_text(file).map_err(|error| unusable(error.to_string()))?;
+    AdoptedSecret::try_from(text.trim().to_owned()).map_err(|reason| unusable(reason.to_owned()))
 }
 
 async fn rotate(client: &ApiClient, id_prefix: &str, overlap_s: u64, printer: &Printer) -> Result<(), CliError> {

@@ -219,27 +219,34 @@ impl NodeHandle {
         right: Option<Right>,
         grants: Grants,
     ) -> Result<NewCredential, SecretCreationError> {
-        let created = NewCredential::generate()?;
-        let credential = Credential { label, hash: created.hash(), right, grants };
-        self.propose_creation(ControlOperation::CreateCredential { id: created.id, credential }).await.map(|()| created)
+        self.issue_credential(label, right, grants, None, None).await
     }
 }
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// Like [`NodeHandle::create_credential`], with a lifetime.
+    /// Creates a credential with an optional lifetime. With `adopted`, it has this secret instead of a new one. All versions know a secret
+    /// only by its hash, so that needs no feature.
     ///
     /// # Errors
-    /// [`SecretCreationError`].
-    pub async fn create_expiring_credential(
+    /// [`SecretCreationError`]. It is refused if another credential has the secret.
+    pub async fn issue_credential(
         &self,
         label: Label,
         right: Option<Right>,
         grants: Grants,
-        ttl: Duration,
+        ttl: Option<Duration>,
+        adopted: Option<&str>,
     ) -> Result<NewCredential, SecretCreationError> {
-        let created = NewCredential::generate()?;
+        let mut created = NewCredential::generate()?;
+        if let Some(secret) = adopted {
+            created.secret = CredentialSecret(secret.to_owned());
+        }
         let id = created.id;
+        let Some(ttl) = ttl else {
+            let credential = Credential { label, hash: created.hash(), right, grants };
+            return self.propose_creation(ControlOperation::CreateCredential { id, credential }).await.map(|()| created);
+        };
         let issue = |grants| {
             let credential = Credential { label: label.clone(), hash: created.hash(), right, grants };
             ControlOperation::IssueCredential { id, credential, ttl: Some(ttl), is_for_monitoring: false }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions, CredentialRights,
-    CredentialUse, FormerSecretEnd, LifetimeBody, NewCredential, RevokeResult, Right, RotationBody, WithDetail,
+    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions,
+    CredentialUse, FormerSecretEnd, LifetimeBody, NewCredential, RevokeResult, Right, RightsChange, RotationBody, WithDetail,
 };
 use hivemind_core::cluster_state::KnownCredential;
 use hivemind_core::view::View;
@@ -52,7 +52,7 @@ pub(super) const ROUTES: &[Route] = &[
         "Change what a credential allows",
     )
     .path_parameters(&[CREDENTIAL])
-    .required_json::<CredentialRights>()
+    .required_json::<RightsChange>()
     .handled_by(|request| Box::pin(change_credential(request))),
     Operation::voter_change::<WithDetail<ChangedCredential>>(
         "/api/v1/credentials/{credential}/lifetime",
@@ -120,13 +120,13 @@ fn parse_right(right: Right) -> access::Right {
 }
 
 async fn create_credential(request: &RequestContext) -> Result<Response, ApiError> {
-    let CredentialOptions { label, right, grants, monitoring, ttl_s, .. } = request.body()?;
+    let CredentialOptions { label, right, grants, monitoring, ttl_s, secret, .. } = request.body()?;
     let valid_label = Label::new(&label).map_err(bad_body)?;
     let right = right.map(parse_right);
     let ttl = ttl_s.map(Duration::from_secs);
     let grants = match (right, grants) {
-        (None, None) if monitoring => Grants::default(),
-        _ if monitoring => return Err(bad_body("a credential for monitoring cannot have `right` or `grants`")),
+        (None, None) if monitoring && secret.is_none() => Grants::default(),
+        _ if monitoring => return Err(bad_body("a credential for monitoring cannot have `right`, `grants` or `secret`")),
         (_, Some(grants)) => parse_grants(&grants)?,
         (Some(right), None) => Grants::on_everything(right),
         (None, None) => return Err(bad_body("a credential needs `right`, `grants` or both, or else `monitoring`")),
@@ -139,11 +139,10 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
     }
     let node = &request.app.handle;
     let creation = async {
-        match ttl {
-            _ if monitoring => node.create_monitoring_credential(valid_label, ttl).await,
-            Some(ttl) => node.create_expiring_credential(valid_label, right, grants.clone(), ttl).await,
-            None => node.create_credential(valid_label, right, grants.clone()).await,
+        if monitoring {
+            return node.create_monitoring_credential(valid_label, ttl).await;
         }
+        node.issue_credential(valid_label, right, grants.clone(), ttl, secret.as_ref().map(AdoptedSecret::as_str)).await
     };
     let created = created(request, timeout_at(request.deadline, creation).await.ok())?;
     tracing::info!(credential = created.id.to_string(), label, ?right, ?grants, monitoring, ttl_s, "created a credential over HTTP");
@@ -197,10 +196,10 @@ async fn view_for_change(request: &RequestContext) -> Result<Arc<View>, ApiError
 
 async fn change_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let id = credential_id(request)?;
-    let CredentialRights { right, grants } = request.body()?;
+    let RightsChange { right, no_right, grants, .. } = request.body()?;
     let view = view_for_change(request).await?;
     let known = find(request, &view)?.credential;
-    let right = right.map(parse_right).or(known.right);
+    let right = right.map(parse_right).or(known.right.filter(|_| !no_right));
     let grants = grants.map(|grants| parse_grants(&grants)).transpose()?.unwrap_or_else(|| known.grants.clone());
     let changed = access::Credential { right, grants: grants.clone(), ..known.clone() };
     let response = apply_change(request, id, &changed, ControlOperation::ChangeCredential { id, right, grants }).await?;
