@@ -1,9 +1,11 @@
 //! Tests of the role `host`.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod check_tables;
 mod folder_watch;
 mod host_set;
 mod invalid_files;
 mod merged_files;
+mod probes;
 mod published_services;
 mod valid_files;

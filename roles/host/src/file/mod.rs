@@ -4,6 +4,7 @@
 //! errors in the file.
 
 pub(crate) mod check_request;
+mod check_tables;
 pub(crate) mod check_url;
 mod derived_names;
 mod dns_records;
@@ -24,7 +25,7 @@ use std::path::Path;
 
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
 use hivemind_sections::{DnsSection, HostSection, dns_names};
-use hivemind_toml_reader::line_and_column;
+use hivemind_toml_reader::{line_and_column, syntax_message};
 use hivemind_types::ids::NodeName;
 use hivemind_types::text_file::{self, NotText};
 use toml::de::DeTable;
@@ -116,7 +117,7 @@ pub(crate) fn parse_host(
     // One missing character can cause many errors after it.
     let offset = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
     if let Some(error) = syntax_errors.iter().min_by_key(|error| offset(error)) {
-        errors.add(offset(error), "", FileProblem::Syntax { message: error.message().to_owned() });
+        errors.add(offset(error), "", FileProblem::Syntax { message: syntax_message(text, offset(error), error.message()) });
     }
     if !errors.is_empty() {
         return Err(errors.into_errors(file, text));

@@ -8,6 +8,7 @@ use hivemind_sections::catalog::names::{self, ServiceNames};
 use hivemind_sections::limits::{MAX_DNS_TAGS, MAX_INSTANCES, MAX_TAGS_PER_SERVICE, MAX_WEIGHT, invalid_address_reason};
 use hivemind_sections::{DEFAULT_WEIGHT, WhenAllFail};
 
+use super::check_tables;
 use super::derived_names::check_length;
 use super::error::FileProblem;
 use super::error_list::ErrorList;
@@ -57,7 +58,7 @@ pub(crate) fn read(table: &TableReader<'_>, rules: &HostFileRules, errors: &mut 
             }
         }
         read.offsets.push(entry.offset);
-        read.definitions.checks.extend(health_check::read(&table, &service, errors));
+        read.definitions.checks.extend(check_tables::read(&table, &service, errors));
         read.definitions.entries.push(service);
     }
     read
@@ -137,8 +138,8 @@ fn read_weight(table: &TableReader<'_>, errors: &mut ErrorList) -> u16 {
 fn read_when_all_fail(table: &TableReader<'_>, errors: &mut ErrorList) -> WhenAllFail {
     let Some(field) = table.optional("when_all_fail") else { return WhenAllFail::default() };
     match field.string(WHEN_ALL_FAIL_EXAMPLE, errors) {
-        Some("all") => WhenAllFail::All,
-        Some("empty") => WhenAllFail::Empty,
+        Some(word) if word.eq_ignore_ascii_case("all") => WhenAllFail::All,
+        Some(word) if word.eq_ignore_ascii_case("empty") => WhenAllFail::Empty,
         Some(found) => {
             let found = found.chars().take(40).collect();
             field.error(FileProblem::UnknownValue { found, known: "\"all\" or \"empty\"" }, errors);

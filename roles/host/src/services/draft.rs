@@ -171,6 +171,7 @@ impl Draft<'_> {
             table.insert("tags".to_owned(), entry.tags.clone().into());
         }
         self.effects.has_new_options |= !services.without_results().has_only_released_options();
+        self.effects.has_new_options |= services.checks.iter().any(|(_, check)| check.is_grpc());
         self.effects.edits.insert(entry.key(), Some(table));
         self.effects.not_in_files.push(entry.key());
         self.effects.grows = true;
@@ -324,11 +325,23 @@ impl Draft<'_> {
 
     fn report_check(&mut self, id: &str, health: &Health) -> Result<(), ServiceRequestError> {
         let (key, check) = self.waiting_checks().find(|(key, _)| key.id == id).cloned().ok_or_else(|| unknown_check(id))?;
-        match self.in_files.entries.iter().find(|entry| Some(entry.key()) == key.service) {
-            Some(entry) => self.authorize(Source::Files, entry)?,
-            None => self.authorize_checks(key.service.as_ref())?,
+        let in_files = self.in_files;
+        let entry_of = |key: &CheckKey| in_files.entries.iter().find(|entry| Some(entry.key()) == key.service);
+        if entry_of(&key).is_none() {
+            self.authorize_checks(key.service.as_ref())?;
+            self.add_report(key, check, health);
+            return Ok(());
         }
-        self.add_report(key, check, health);
+        // Several services in host files can wait for the same report.
+        for (key, check) in in_files.checks.iter().filter(|(key, check)| key.id == id && check.probe == Probe::Report) {
+            match entry_of(key) {
+                // An operator gives a service an id so that its program can name it.
+                Some(entry) if entry.id.is_some() => self.authorize(Source::WithId, entry)?,
+                Some(entry) => self.authorize(Source::Files, entry)?,
+                None => continue,
+            }
+            self.add_report(key.clone(), check.clone(), health);
+        }
         Ok(())
     }
 
