@@ -35,6 +35,7 @@ use crate::data::regions::RegionSubcommand;
 use crate::data::registry::{AppSubcommand, SrvSubcommand};
 use crate::data::sessions::SessionSubcommand;
 use crate::data::streams::StreamSubcommand;
+use crate::import::ImportSubcommand;
 use crate::recovery::backup::BackupArgs;
 use crate::recovery::recover::RecoverArgs;
 use crate::recovery::restore::RestoreArgs;
@@ -86,6 +87,12 @@ pub enum CliSubcommand {
     /// Creates the settings file. If there is one, it stays as it is, and the data folder keeps the options that add to it.
     #[command(after_help = "Example:\n  hivemind join --token-file token --name web1")]
     Join(JoinArgs),
+    /// Move keys, services and tokens from Consul
+    Import {
+        /// The selected subcommand.
+        #[command(subcommand)]
+        subcommand: ImportSubcommand,
+    },
     /// Print the settings of the daemon, and where each comes from
     #[command(after_help = "Example:\n  hivemind config http")]
     Config {

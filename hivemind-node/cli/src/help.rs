@@ -3,14 +3,14 @@
 use std::ffi::OsString;
 use std::fmt::Write as _;
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _, Error};
 
 use crate::args::Cli;
 
 /// Every command that is not hidden, in the order of the help.
 const GROUPS: [(&str, &str); 6] = [
-    ("This host", "init join config reload doctor status"),
+    ("This host", "init join import config reload doctor status"),
     (
         "Cluster",
         "members member problems timeline ui events history drain resume leave evict token credential grants voters leader timing features ca",
@@ -59,8 +59,17 @@ pub(crate) fn with_advice(error: Error, arguments: &[OsString]) -> Error {
     let is_unknown = matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument);
     match INSTEAD.iter().find(is_typed).filter(|_| is_unknown) {
         Some((_, _, advice)) => Error::raw(ErrorKind::InvalidSubcommand, format!("{advice}\n")),
+        None if is_unknown => with_lookalike_advice(error, arguments),
         None => error,
     }
+}
+
+/// A command that was copied from a web page may have a no-break space or a typographic dash.
+fn with_lookalike_advice(mut error: Error, arguments: &[OsString]) -> Error {
+    if let Some(advice) = arguments.iter().find_map(|argument| hivemind_core::text_file::lookalike_advice(argument.to_str()?)) {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice.into()]));
+    }
+    error
 }
 
 /// Whether the tool has a command with this name.

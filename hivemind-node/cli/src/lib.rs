@@ -9,6 +9,7 @@ mod connection;
 mod data;
 mod error;
 mod help;
+mod import;
 mod legacy;
 mod legacy_names;
 mod man_pages;
@@ -18,6 +19,7 @@ mod setup;
 mod stop_signals;
 mod system_clock;
 mod terminal;
+mod time_options;
 mod value_parsers;
 
 use std::process::ExitCode;
@@ -151,6 +153,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Backup(args) => backup::run(&cli.server, args, printer).await,
         CliSubcommand::Restore(args) => restore::restore(&cli.server, args, printer).await,
         CliSubcommand::RecoveryKey { yes } => recover::replace_key(&client()?, *yes, printer).await,
+        CliSubcommand::Import { subcommand } => Box::pin(import::run(&cli.server, subcommand, printer)).await,
         CliSubcommand::Doctor => doctor::doctor(&cli.server, printer).await,
         CliSubcommand::Check(args) => check::check(&cli.server, args, printer),
         CliSubcommand::Completions { shell } => man_pages::print_completions(*shell, printer),

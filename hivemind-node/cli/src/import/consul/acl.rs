@@ -1,0 +1,185 @@
+//! Reads the tokens of Consul, each with the rules of its policies, roles and identities.
+
+use std::collections::BTreeMap;
+
+use hivemind_client::percent_encoded;
+use hivemind_core::time::Timestamp;
+use serde::Deserialize;
+use serde_json::Value;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use super::connection::{Consul, TOKEN_ADVICE};
+use super::policy::{Access, Rules};
+use crate::error::CliError;
+
+const ANONYMOUS_ACCESSOR: &str = "00000000-0000-0000-0000-000000000002";
+
+/// Who may do what in Consul.
+pub(crate) struct Acl {
+    pub(crate) is_enabled: bool,
+    /// The rules for requests without a token.
+    pub(crate) anonymous: Rules,
+    /// All other tokens.
+    pub(crate) tokens: Vec<Token>,
+}
+
+pub(crate) struct Token {
+    /// The id that is not secret.
+    pub(crate) accessor: String,
+    pub(crate) secret: String,
+    pub(crate) description: String,
+    pub(crate) expires: Option<Timestamp>,
+    /// Its rules, or why they are not known.
+    pub(crate) rules: Result<Rules, String>,
+}
+
+/// A token or a role.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct Holder {
+    #[serde(rename = "AccessorID", alias = "ID")]
+    id: String,
+    #[serde(rename = "SecretID")]
+    secret: String,
+    description: String,
+    expiration_time: Option<String>,
+    /// Only a legacy token has its own.
+    rules: String,
+    policies: Option<Vec<Link>>,
+    roles: Option<Vec<Link>>,
+    service_identities: Option<Vec<Identity>>,
+    node_identities: Option<Vec<Identity>>,
+    templated_policies: Option<Vec<Value>>,
+}
+
+#[derive(Deserialize)]
+struct Link {
+    #[serde(rename = "ID")]
+    id: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct Identity {
+    #[serde(rename = "ServiceName", alias = "NodeName")]
+    name: String,
+    datacenters: Option<Vec<String>>,
+    datacenter: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct Policy {
+    name: String,
+    rules: String,
+    datacenters: Option<Vec<String>>,
+}
+
+/// The policies and roles by their ids.
+struct Definitions<'a> {
+    datacenter: &'a str,
+    default: Access,
+    policies: BTreeMap<String, Policy>,
+    roles: BTreeMap<String, Holder>,
+}
+
+impl Acl {
+    /// Everybody may do everything.
+    pub(crate) fn disabled() -> Self {
+        Acl { is_enabled: false, anonymous: Rules::with_default(Access::Write), tokens: Vec::new() }
+    }
+
+    /// Fails unless the token of the connection sees everything. Consul shortens its lists for other tokens without an error.
+    pub(crate) async fn read(consul: &Consul, datacenter: &str, default: Access) -> Result<Self, CliError> {
+        let own: Holder = consul.get("acl/token/self").await?;
+        let mut definitions = Definitions { datacenter, default, policies: BTreeMap::new(), roles: BTreeMap::new() };
+        for Link { id } in list(consul, "acl/policies").await? {
+            let policy = consul.get(&format!("acl/policy/{}", percent_encoded(&id))).await?;
+            definitions.policies.insert(id, policy);
+        }
+        definitions.roles = list::<Holder>(consul, "acl/roles").await?.into_iter().map(|role| (role.id.clone(), role)).collect();
+        check_sees_everything(definitions.rules_of(&own))?;
+        let mut acl = Acl { is_enabled: true, anonymous: Rules::with_default(default), tokens: Vec::new() };
+        for listed in list::<Holder>(consul, "acl/tokens").await? {
+            let token: Holder = consul.get(&format!("acl/token/{}", percent_encoded(&listed.id))).await?;
+            let rules = definitions.rules_of(&token);
+            if token.id == ANONYMOUS_ACCESSOR {
+                let unknown = |reason| format!("cannot tell which keys are closed, because the anonymous token is unclear: {reason}");
+                acl.anonymous = rules.map_err(|reason| CliError::Refused(unknown(reason)))?;
+                continue;
+            }
+            let expires = token.expiration_time.as_deref().map(parse_time);
+            acl.tokens.push(Token { accessor: token.id, secret: token.secret, description: token.description, expires, rules });
+        }
+        acl.tokens.sort_by_cached_key(|token| (token.description.clone(), token.accessor.clone()));
+        Ok(acl)
+    }
+}
+
+async fn list<T: serde::de::DeserializeOwned>(consul: &Consul, path: &str) -> Result<Vec<T>, CliError> {
+    Ok(consul.get::<Option<Vec<T>>>(path).await?.unwrap_or_default())
+}
+
+/// A time that cannot be read counts as over.
+fn parse_time(text: &str) -> Timestamp {
+    let parsed = OffsetDateTime::parse(text, &Rfc3339).ok();
+    Timestamp(parsed.and_then(|time| u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()).unwrap_or(0))
+}
+
+fn check_sees_everything(rules: Result<Rules, String>) -> Result<(), CliError> {
+    let rules = rules.map_err(|reason| CliError::Refused(format!("cannot tell what the token may read: {reason}; {TOKEN_ADVICE}")))?;
+    let kinds = [
+        ("keys", &rules.keys),
+        ("services", &rules.services),
+        ("nodes", &rules.nodes),
+        ("sessions", &rules.sessions),
+        ("prepared queries", &rules.queries),
+    ];
+    let mut hidden: Vec<&str> = kinds.iter().filter(|(_, names)| names.lowest() == Access::Deny).map(|(kind, _)| *kind).collect();
+    if rules.acl != Some(Access::Write) {
+        hidden.push("secrets of tokens");
+    }
+    if hidden.is_empty() {
+        return Ok(());
+    }
+    Err(CliError::Refused(format!("the token may not read all {}, so a copy would be incomplete; {TOKEN_ADVICE}", hidden.join(", "))))
+}
+
+impl Definitions<'_> {
+    fn rules_of(&self, token: &Holder) -> Result<Rules, String> {
+        let mut rules = Rules::with_default(self.default);
+        rules.add_policy(&token.rules, true).map_err(|reason| format!("its legacy rules cannot be read: {reason}"))?;
+        self.add(token, &mut rules)?;
+        for Link { id } in token.roles.iter().flatten() {
+            self.add(self.roles.get(id).ok_or_else(|| format!("its role {id} is missing"))?, &mut rules)?;
+        }
+        Ok(rules)
+    }
+
+    fn add(&self, holder: &Holder, rules: &mut Rules) -> Result<(), String> {
+        for Link { id } in holder.policies.iter().flatten() {
+            let policy = self.policies.get(id).ok_or_else(|| format!("its policy {id} is missing"))?;
+            if self.counts_here(policy.datacenters.as_deref()) {
+                rules.add_policy(&policy.rules, false).map_err(|reason| format!("its policy {} cannot be read: {reason}", policy.name))?;
+            }
+        }
+        for identity in holder.service_identities.iter().flatten().filter(|identity| self.counts_here(identity.datacenters.as_deref())) {
+            rules.services.add(&identity.name, false, Access::Write);
+            rules.services.add("", true, Access::Read);
+            rules.nodes.add("", true, Access::Read);
+        }
+        for identity in holder.node_identities.iter().flatten().filter(|identity| identity.datacenter.as_deref() == Some(self.datacenter)) {
+            rules.nodes.add(&identity.name, false, Access::Write);
+            rules.services.add("", true, Access::Read);
+        }
+        if holder.templated_policies.iter().flatten().next().is_some() {
+            rules.others.insert("templated policies".to_owned());
+        }
+        Ok(())
+    }
+
+    fn counts_here(&self, datacenters: Option<&[String]>) -> bool {
+        datacenters.is_none_or(|names| names.is_empty() || names.iter().any(|name| name == self.datacenter))
+    }
+}

@@ -1,0 +1,206 @@
+//! Sends GET requests to the HTTP API of Consul. It has no other method, so it cannot change anything there.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use clap::Args;
+use hivemind_sections::Url;
+use http::{HeaderValue, Request, StatusCode, header};
+use http_body_util::{BodyExt as _, Empty};
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::{ClientConfig, RootCertStore};
+use serde::de::DeserializeOwned;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::UnixStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+
+use crate::error::CliError;
+
+/// The time for a connection and the head of an answer, and again for each part of its body.
+const TIMEOUT: Duration = Duration::from_mins(1);
+/// The maximum size of an answer. All keys come in one, so that they are from one moment.
+const MAX_ANSWER_BYTES: usize = 2 << 30;
+
+pub(crate) const TOKEN_ADVICE: &str =
+    "pass a token with the policy global-management, in --consul-token-file or CONSUL_HTTP_TOKEN; nothing was changed";
+
+/// Options for the connection to Consul.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct ConnectionArgs {
+    /// HTTP API of this host's agent: HOST:PORT, https://HOST:PORT or unix://PATH. Default: 127.0.0.1:8500 [env: CONSUL_HTTP_ADDR]
+    #[arg(long, value_name = "ADDRESS")]
+    consul_address: Option<String>,
+    /// File with a management token [env: CONSUL_HTTP_TOKEN_FILE, or the token itself in CONSUL_HTTP_TOKEN]
+    #[arg(long, value_name = "FILE")]
+    consul_token_file: Option<PathBuf>,
+    /// CA certificate of Consul, for https. Default: those of the system [env: CONSUL_CACERT]
+    #[arg(long, value_name = "FILE")]
+    consul_ca_file: Option<PathBuf>,
+}
+
+pub(crate) struct Consul {
+    /// `HOST:PORT`, or the path of a Unix socket.
+    address: String,
+    transport: Transport,
+    /// The machine of the agent, as a URL has it.
+    pub(crate) host: String,
+    token: Option<HeaderValue>,
+}
+
+enum Transport {
+    Plain,
+    Tls(TlsConnector, ServerName<'static>),
+    Unix,
+}
+
+/// An answer with any status.
+pub(crate) struct Answer {
+    pub(crate) status: StatusCode,
+    pub(crate) body: Vec<u8>,
+    /// Whether Consul says that it has left something out. Older versions never do.
+    is_filtered: bool,
+}
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+impl Consul {
+    /// Takes what the arguments lack from the variables that Consul's own tool reads.
+    pub(crate) fn new(args: &ConnectionArgs) -> Result<Self, CliError> {
+        let token = read_token(args)?;
+        let written = args.consul_address.clone().or_else(|| variable("CONSUL_HTTP_ADDR")).unwrap_or_else(|| "127.0.0.1:8500".to_owned());
+        if let Some(path) = written.strip_prefix("unix://") {
+            return Ok(Consul { address: path.to_owned(), transport: Transport::Unix, host: "localhost".to_owned(), token });
+        }
+        let wants_tls = variable("CONSUL_HTTP_SSL").is_some_and(|value| matches!(value.to_lowercase().as_str(), "1" | "t" | "true"));
+        let text = if written.contains("://") { written } else { format!("{}://{written}", if wants_tls { "https" } else { "http" }) };
+        let invalid = || CliError::Usage("the address of Consul is invalid; write it like 127.0.0.1:8500 or https://HOST:8501".to_owned());
+        let url = Url::parse(text.trim_end_matches('/')).ok_or_else(invalid)?;
+        let Ok(Some(port)) = url.port() else { return Err(invalid()) };
+        if !(url.has_scheme("http") || url.has_scheme("https")) || url.credentials().is_some() || !url.rest().is_empty() {
+            return Err(invalid());
+        }
+        let mut transport = Transport::Plain;
+        if wants_tls || url.has_scheme("https") {
+            let name = variable("CONSUL_TLS_SERVER_NAME").unwrap_or_else(|| url.host().to_owned());
+            transport = Transport::Tls(tls_connector(args)?, ServerName::try_from(name).map_err(|_| invalid())?);
+        }
+        Ok(Consul { address: format!("{}:{port}", url.written_host()), transport, host: url.written_host().to_owned(), token })
+    }
+
+    /// Gets JSON from a path below `/v1/`. Any status but 200 is an error.
+    pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, CliError> {
+        self.parse(path, &self.send(path).await?)
+    }
+
+    pub(crate) fn parse<T: DeserializeOwned>(&self, path: &str, answer: &Answer) -> Result<T, CliError> {
+        let text = || String::from_utf8_lossy(&answer.body[..answer.body.len().min(200)]).trim().to_owned();
+        match answer.status {
+            StatusCode::OK if answer.is_filtered => Err(CliError::Refused(format!("{self} hides a part of /v1/{path}; {TOKEN_ADVICE}"))),
+            StatusCode::OK => serde_json::from_slice(&answer.body).map_err(|error| {
+                // The text of the error can quote a secret.
+                self.no_answer(path, &format!("its answer is not that of Consul, at byte {}", error.column()))
+            }),
+            StatusCode::FORBIDDEN => Err(CliError::Refused(format!("{self} refuses /v1/{path}: {}; {TOKEN_ADVICE}", text()))),
+            status => Err(self.no_answer(path, &format!("status {status}: {}", text()))),
+        }
+    }
+
+    pub(crate) async fn send(&self, path: &str) -> Result<Answer, CliError> {
+        self.connect_and_send(path).await.map_err(|reason| self.no_answer(path, &reason.to_string()))
+    }
+
+    fn no_answer(&self, path: &str, reason: &str) -> CliError {
+        CliError::NoAnswer(format!(
+            "cannot read /v1/{path} from {self}: {reason}; check that it runs, and --consul-address; nothing was changed"
+        ))
+    }
+
+    async fn connect_and_send(&self, path: &str) -> Result<Answer, Box<dyn std::error::Error>> {
+        let connect = || timeout(TIMEOUT, hivemind_net::connect_to(&self.address));
+        match &self.transport {
+            Transport::Plain => self.exchange(connect().await??, path).await,
+            Transport::Tls(connector, name) => {
+                let stream = connect().await??;
+                self.exchange(timeout(TIMEOUT, connector.connect(name.clone(), stream)).await??, path).await
+            }
+            Transport::Unix => self.exchange(UnixStream::connect(&self.address).await?, path).await,
+        }
+    }
+
+    async fn exchange(
+        &self,
+        stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+        path: &str,
+    ) -> Result<Answer, Box<dyn std::error::Error>> {
+        let host = if matches!(self.transport, Transport::Unix) { &self.host } else { &self.address };
+        let mut request = Request::get(format!("/v1/{path}")).header(header::HOST, host).body(Empty::<Bytes>::new())?;
+        if let Some(token) = &self.token {
+            request.headers_mut().insert("x-consul-token", token.clone());
+        }
+        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+        // Not supervised: it ends with the connection, and the request reports its error.
+        tokio::spawn(connection);
+        let (head, mut rest) = timeout(TIMEOUT, sender.send_request(request)).await??.into_parts();
+        let mut body = Vec::new();
+        while let Some(frame) = timeout(TIMEOUT, rest.frame()).await?.transpose()? {
+            body.extend_from_slice(&frame.into_data().unwrap_or_default());
+            if body.len() > MAX_ANSWER_BYTES {
+                return Err("the answer is larger than 2 GiB".into());
+            }
+        }
+        let is_filtered = head.headers.get("x-consul-results-filtered-by-acls").is_some_and(|value| value == "true");
+        Ok(Answer { status: head.status, body, is_filtered })
+    }
+}
+
+impl std::fmt::Display for Consul {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Consul at {}", self.address)
+    }
+}
+
+fn unreadable(file: &Path, error: impl std::fmt::Display) -> CliError {
+    CliError::Usage(format!("cannot read {}: {error}", file.display()))
+}
+
+fn read_token(args: &ConnectionArgs) -> Result<Option<HeaderValue>, CliError> {
+    let token = match args.consul_token_file.clone().or_else(|| variable("CONSUL_HTTP_TOKEN_FILE").map(PathBuf::from)) {
+        Some(file) => Some(hivemind_atomic_file::read_text(&file).map_err(|error| unreadable(&file, error))?),
+        None => variable("CONSUL_HTTP_TOKEN"),
+    };
+    let header = token.map(|token| HeaderValue::from_str(token.trim())).transpose();
+    header.map_err(|_| CliError::Usage("the token for Consul must be one line with only its secret".to_owned()))
+}
+
+fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, CliError> {
+    let text = hivemind_atomic_file::read_text(file).map_err(|error| unreadable(file, error))?;
+    let items = T::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<T>, _>>().ok().filter(|items| !items.is_empty());
+    items.ok_or_else(|| unreadable(file, "it is not a PEM file with the expected certificate or key"))
+}
+
+fn tls_connector(args: &ConnectionArgs) -> Result<TlsConnector, CliError> {
+    let unusable = |error: rustls::Error| CliError::Usage(format!("cannot use TLS for Consul: {error}"));
+    let authorities: Vec<CertificateDer<'_>> = match args.consul_ca_file.clone().or_else(|| variable("CONSUL_CACERT").map(PathBuf::from)) {
+        Some(file) => read_pem(&file)?,
+        None => rustls_native_certs::load_native_certs().certs,
+    };
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(authorities);
+    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(unusable)?.with_root_certificates(roots);
+    let config = match variable("CONSUL_CLIENT_CERT").zip(variable("CONSUL_CLIENT_KEY")) {
+        Some((certificate, key)) => {
+            let key: PrivateKeyDer<'_> = read_pem(Path::new(&key))?.remove(0);
+            builder.with_client_auth_cert(read_pem(Path::new(&certificate))?, key).map_err(unusable)?
+        }
+        None => builder.with_no_client_auth(),
+    };
+    Ok(Arc::new(config).into())
+}

@@ -1,0 +1,49 @@
+//! The instances of Consul that are not served here after the import. The forecast of DNS answers and `--verify` need them.
+
+use std::collections::BTreeMap;
+
+use super::cluster::Cluster;
+use super::consul::catalog::{Instance, Node};
+use super::consul::site::Site;
+
+pub(super) struct Gap {
+    pub(super) reason: String,
+    /// Whether nothing can close it before the switch.
+    pub(super) is_expected: bool,
+}
+
+/// The gaps by the node and the id of their instances.
+#[derive(Default)]
+pub(super) struct Gaps(BTreeMap<(String, String), Gap>);
+
+impl Gaps {
+    /// Those that the import on this host cannot close: the servers, and the instances of other agents.
+    pub(super) fn of_other_hosts(site: &Site, cluster: &Cluster) -> Self {
+        let mut gaps = Gaps::default();
+        for (node, instance) in site.instances().filter(|(node, _)| node.has_agent()) {
+            if instance.is_server() {
+                gaps.add_expected(&node.name, &instance.id, "the voters take the place of Consul's servers");
+            } else if !cluster.hosts.contains_key(&node.name) {
+                gaps.add(&node.name, &instance.id, "no member has the name of its node");
+            } else if node.name != site.agent.node_name {
+                gaps.add(&node.name, &instance.id, "it moves with the import on that host");
+            } else if !site.own_instances.contains_key(&instance.id) {
+                gaps.add_expected(&node.name, &instance.id, "only the catalog has it, and its agent is about to remove it");
+            }
+        }
+        gaps
+    }
+
+    pub(super) fn add(&mut self, node: &str, id: &str, reason: &str) {
+        self.0.insert((node.to_owned(), id.to_owned()), Gap { reason: reason.to_owned(), is_expected: false });
+    }
+
+    pub(super) fn add_expected(&mut self, node: &str, id: &str, reason: &str) {
+        self.0.insert((node.to_owned(), id.to_owned()), Gap { reason: reason.to_owned(), is_expected: true });
+    }
+
+    /// `None` if the import makes the instance as it is in Consul.
+    pub(super) fn get(&self, node: &Node, instance: &Instance) -> Option<&Gap> {
+        self.0.get(&(node.name.clone(), instance.id.clone()))
+    }
+}

@@ -1,0 +1,175 @@
+//! The host files that the import writes: one for each service.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{MetadataExt as _, fchown};
+use std::path::{Path, PathBuf};
+
+use hivemind_atomic_file::Replacement;
+use hivemind_core::ids::NodeName;
+use hivemind_core::role::SettingValue;
+use hivemind_daemon::roles::{HOST_ROLE, HostFileRules, REGISTERED_SERVICES_FILE, check_merged, file_rules};
+use hivemind_sections::catalog::names;
+
+use super::cluster::Cluster;
+use super::ledger::{Decision, Ledger, Step, Version, short_hash};
+use super::plan::{Kind, Plan, Verdict};
+use crate::error::CliError;
+
+/// The daemon ignores hidden files.
+const LEDGER_FILE: &str = ".consul-import.json";
+
+pub(super) struct HostFiles {
+    folder: PathBuf,
+    data_folder: PathBuf,
+    host: NodeName,
+    rules: HostFileRules,
+    ledger: Ledger,
+    /// Each file with its new text. A file without one is deleted.
+    writes: Vec<(PathBuf, Option<String>, Decision)>,
+    /// The ids of instances that were registered at this host's API.
+    registered: BTreeSet<String>,
+}
+
+fn failure(verb: &str, path: &Path, error: &io::Error) -> CliError {
+    let advice = if error.kind() == io::ErrorKind::PermissionDenied { "; run this as root" } else { "" };
+    CliError::Refused(format!("cannot {verb} {}: {error}{advice}", path.display()))
+}
+
+impl HostFiles {
+    /// `None` if this machine has no node with the role `host`.
+    pub(super) fn open(cluster: &Cluster, datacenter: &str) -> Result<Option<Self>, CliError> {
+        let Some(settings) = &cluster.settings else { return Ok(None) };
+        let Some(role) = settings.roles.get(HOST_ROLE) else { return Ok(None) };
+        let invalid = |error: hivemind_core::role::SettingError| CliError::Usage(format!("roles.host: {}", error.problem));
+        let folder = role.get("folder", SettingValue::path).map_err(invalid)?;
+        let own = cluster.instances_by_origin().into_keys().filter(|(host, _)| *host == cluster.name);
+        Ok(Some(HostFiles {
+            ledger: Ledger::in_file(folder.join(LEDGER_FILE), datacenter)?,
+            folder,
+            data_folder: settings.data_dir.clone(),
+            host: settings.name.clone(),
+            rules: file_rules(role).map_err(invalid)?,
+            writes: Vec::new(),
+            registered: own.map(|(_, id)| id).collect(),
+        }))
+    }
+
+    /// The name of the file for the instance with this id.
+    pub(super) fn name_of(&self, id: &str) -> String {
+        let label = names::label(id);
+        if label == id { format!("consul-{id}.toml") } else { format!("consul-{label}.{}.toml", &short_hash(&[id.as_bytes()])[..8]) }
+    }
+
+    fn path_of(&self, id: &str) -> PathBuf {
+        self.folder.join(self.name_of(id))
+    }
+
+    fn version_here(&self, id: &str) -> Result<Version, CliError> {
+        let path = self.path_of(id);
+        let content = hivemind_atomic_file::read(&path).map_err(|error| failure("read", &path, &error))?;
+        Ok(content.map(|content| Version::of(&[&content])).unwrap_or_default())
+    }
+
+    pub(super) fn decide(&mut self, id: &str, text: String) -> Result<Step, CliError> {
+        let present = self.version_here(id)?;
+        let decision = self.ledger.decide(id.to_owned(), Version::of(&[text.as_bytes()]), present);
+        let step = decision.step;
+        if step == Step::Create && self.registered.contains(id) {
+            return Ok(Step::Keep("it is not written, because this host has an instance with this id already"));
+        }
+        if step.writes() {
+            self.writes.push((self.path_of(id), Some(text), decision));
+        }
+        Ok(step)
+    }
+
+    /// Plans to delete the files of earlier imports whose services Consul no longer has.
+    pub(super) fn plan_deletions(&mut self, is_in_consul: impl Fn(&str) -> bool, plan: &mut Plan) -> Result<(), CliError> {
+        for id in self.ledger.names().into_iter().filter(|id| !is_in_consul(id)) {
+            let present = self.version_here(&id)?;
+            let decision = self.ledger.decide(id.clone(), Version::default(), present);
+            let name = self.name_of(&id);
+            match decision.step {
+                Step::Delete => {
+                    plan.add(Kind::Service, &id, Verdict::Same, format!("to delete with {name}, because Consul no longer has it"));
+                    self.writes.push((self.path_of(&id), None, decision));
+                }
+                Step::Keep(reason) => plan.add(Kind::Service, &id, Verdict::Differs, format!("{name}: {reason}")),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes out the texts that the daemon would refuse, and returns their ids with the reasons. One invalid file would stop all others.
+    pub(super) fn remove_invalid(&self, texts: &mut BTreeMap<String, String>) -> Result<BTreeMap<String, String>, CliError> {
+        let trial = tempfile::tempdir().map_err(|error| failure("create a folder in", &std::env::temp_dir(), &error))?;
+        let mut drafts = BTreeMap::new();
+        for (id, text) in texts.iter() {
+            let path = trial.path().join(self.name_of(id));
+            std::fs::write(&path, text).map_err(|error| failure("write", &path, &error))?;
+            drafts.insert(id.clone(), path);
+        }
+        let mut accepted = self.other_files(texts)?;
+        let check = |paths: &[PathBuf]| check_merged(paths, &self.host, &self.rules).errors;
+        let known_errors = check(&accepted);
+        let first_new_error = |paths: &[PathBuf]| check(paths).into_iter().find(|error| !known_errors.contains(error));
+        let mut obstacles = BTreeMap::new();
+        if first_new_error(&[accepted.clone(), drafts.values().cloned().collect()].concat()).is_none() {
+            return Ok(obstacles);
+        }
+        for (id, path) in drafts {
+            accepted.push(path);
+            if let Some(error) = first_new_error(&accepted) {
+                accepted.pop();
+                texts.remove(&id);
+                obstacles.insert(id, format!("its host file would be invalid: {}: {}", error.key, error.problem));
+            }
+        }
+        Ok(obstacles)
+    }
+
+    /// The host files that stay as they are.
+    fn other_files(&self, texts: &BTreeMap<String, String>) -> Result<Vec<PathBuf>, CliError> {
+        let replaced: BTreeSet<PathBuf> =
+            texts.keys().map(|id| self.path_of(id)).chain(self.writes.iter().map(|write| write.0.clone())).collect();
+        let listed = std::fs::read_dir(&self.folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+        let mut files: Vec<PathBuf> = match listed {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            listed => listed.map_err(|error| failure("read", &self.folder, &error))?,
+        };
+        files.push(self.data_folder.join(REGISTERED_SERVICES_FILE));
+        let is_host_file = |file: &Path| {
+            let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+            name.ends_with(".toml") && !name.starts_with('.') && file.is_file()
+        };
+        files.retain(|file| is_host_file(file) && !replaced.contains(file));
+        Ok(files)
+    }
+
+    pub(super) async fn apply(mut self, cluster: &Cluster) -> Result<(), CliError> {
+        if !self.writes.is_empty() {
+            std::fs::create_dir_all(&self.folder).map_err(|error| failure("create", &self.folder, &error))?;
+        }
+        for (path, text, decision) in std::mem::take(&mut self.writes) {
+            self.ledger.announce(&decision, 0);
+            self.ledger.save(&cluster.client).await?;
+            let written = match text {
+                Some(text) => self.write(&path, &text),
+                None => hivemind_atomic_file::remove(&path),
+            };
+            written.map_err(|error| failure("write", &path, &error))?;
+            self.ledger.confirm(&decision);
+        }
+        self.ledger.save(&cluster.client).await
+    }
+
+    /// A check can have a password. So only the daemon's user, which owns the data folder, may read the file.
+    fn write(&self, path: &Path, text: &str) -> io::Result<()> {
+        let replacement = Replacement::begin(path)?;
+        replacement.file().write_all(text.as_bytes())?;
+        fchown(replacement.file(), Some(self.data_folder.metadata()?.uid()), None)?;
+        replacement.commit().map(drop)
+    }
+}

@@ -1,0 +1,198 @@
+//! Translates rules for keys into protected paths and grants.
+//!
+//! A rule of Consul is about a text with which keys start, and can deny. A grant is about a path, and only allows. It does not reach the
+//! protected paths below it, so these take the place of `deny`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hivemind_core::wire::grants::{Grant, Grants};
+
+use super::consul::policy::{Access, NameRules, any_with_prefix};
+
+/// Whether a grant and a protection can name this path.
+fn is_path(path: &str) -> bool {
+    format!("read */kv/{path}").parse::<Grant>().is_ok()
+}
+
+/// Whether a key is this path, or below it. The empty path is the whole table.
+fn covers(path: &str, key: &str) -> bool {
+    path.is_empty() || key.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Stands for the keys below a path that have no rule of their own.
+fn any_below(path: &str) -> String {
+    any_with_prefix(&folder(path))
+}
+
+fn folder(path: &str) -> String {
+    if path.is_empty() { String::new() } else { format!("{path}/") }
+}
+
+/// The paths that cover a key, the shortest first.
+fn paths_to(key: &str) -> impl DoubleEndedIterator<Item = &str> {
+    key.match_indices('/').map(|(end, _)| &key[..end]).chain([key])
+}
+
+/// The longest protected path that covers a key.
+pub(super) fn guard<'k>(protected: &BTreeSet<String>, key: &'k str) -> Option<&'k str> {
+    paths_to(key).rfind(|path| protected.contains(*path))
+}
+
+/// The path whose protection closes a key: the first folder that is closed to requests without a token, so that new keys there are too.
+/// `None` if no path can name it.
+pub(super) fn path_to_close<'k>(anonymous: &NameRules, key: &'k str) -> Option<&'k str> {
+    let mut longest = None;
+    for path in paths_to(key).take_while(|path| is_path(path)) {
+        longest = Some(path);
+        if anonymous.access(&any_below(path)) == Access::Deny {
+            break;
+        }
+    }
+    longest
+}
+
+/// The paths to protect: those that are closed to requests without a token, and the exceptions of tokens within these.
+pub(super) fn paths_to_protect(anonymous: &NameRules, tokens: &[&NameRules], keys: &BTreeSet<&str>) -> BTreeSet<String> {
+    let is_closed = |key: &str| anonymous.access(key) == Access::Deny;
+    let mut paths: BTreeSet<&str> = keys.iter().filter(|key| is_closed(key)).filter_map(|key| path_to_close(anonymous, key)).collect();
+    for rules in tokens.iter().chain([&anonymous]) {
+        let prefixes = rules.prefixes.keys().map(|prefix| (prefix, any_with_prefix(prefix)));
+        for (name, sample) in prefixes.chain(rules.exact.keys().map(|key| (key, key.clone()))).filter(|(_, sample)| is_closed(sample)) {
+            let path = name.strip_suffix('/').unwrap_or(name);
+            // A program may write its first key only after the move.
+            paths.extend(path_to_close(anonymous, path));
+            let parent = path.rsplit_once('/').map_or("", |(parent, _)| parent);
+            if rules.access(&sample) < rules.access(&any_below(parent)) && is_path(path) {
+                paths.insert(path);
+            }
+        }
+    }
+    paths.into_iter().map(str::to_owned).collect()
+}
+
+/// The grants that the rules of one token allow.
+pub(super) struct KeyGrants<'a> {
+    rules: &'a NameRules,
+    protected: &'a BTreeSet<String>,
+    keys: &'a BTreeSet<&'a str>,
+    samples: Vec<String>,
+    /// The empty path is the whole table.
+    pub(super) by_path: BTreeMap<String, Access>,
+}
+
+impl<'a> KeyGrants<'a> {
+    /// It stops soon after [`Grants::MAX`].
+    pub(super) fn new(rules: &'a NameRules, protected: &'a BTreeSet<String>, keys: &'a BTreeSet<&'a str>) -> Self {
+        let mut grants = KeyGrants { rules, protected, keys, samples: rules.samples().collect(), by_path: BTreeMap::new() };
+        let mut waiting = protected.clone();
+        waiting.insert(String::new());
+        for prefix in rules.prefixes.keys().filter(|prefix| !prefix.is_empty()) {
+            match prefix.strip_suffix('/') {
+                Some(path) => waiting.extend([path.to_owned()]),
+                None => waiting.extend(grants.paths_with_prefix(prefix).chain([prefix.clone()])),
+            }
+        }
+        // A path is sorted before those below it, so it gets its grant first.
+        while let Some(path) = waiting.pop_first().filter(|_| grants.by_path.len() <= Grants::MAX) {
+            if !path.is_empty() && !is_path(&path) {
+                continue;
+            }
+            let allowed = grants.lowest_in(&path);
+            if allowed > grants.access(&any_below(&path)) {
+                grants.by_path.insert(path.clone(), allowed);
+            }
+            // An exception below it prevents a grant on the whole path. Its neighbors can still have one each.
+            if allowed < rules.access(&any_below(&path)) {
+                waiting.extend(grants.paths_with_prefix(&folder(&path)));
+            }
+        }
+        grants
+    }
+
+    /// The keys and folders that exist in the last folder of a prefix, and start with it.
+    fn paths_with_prefix(&self, prefix: &str) -> impl Iterator<Item = String> {
+        let keys = self.keys.iter().skip_while(move |key| **key < prefix).take_while(move |key| key.starts_with(prefix));
+        let paths = keys.map(move |key| key[prefix.len()..].find('/').map_or(*key, |end| &key[..prefix.len() + end]));
+        paths.filter(|path| !path.is_empty()).map(str::to_owned)
+    }
+
+    /// Whether a grant on a path covers a key.
+    fn reaches(&self, path: &str, key: &str) -> bool {
+        covers(path, key) && guard(self.protected, key).is_none_or(|guard| covers(guard, path))
+    }
+
+    /// What the rules allow for all keys that a grant on this path covers. Such a grant always includes the key with the name of the
+    /// folder itself. That counts only if it exists or has a rule.
+    fn lowest_in(&self, path: &str) -> Access {
+        let samples = self.samples.iter().map(String::as_str).filter(|key| self.reaches(path, key));
+        let own_key = self.keys.get(path).copied();
+        samples.chain(own_key).map(|key| self.rules.access(key)).fold(self.rules.access(&any_below(path)), Access::min)
+    }
+
+    /// What the grants allow for a key.
+    fn access(&self, key: &str) -> Access {
+        self.by_path.iter().filter(|(path, _)| self.reaches(path, key)).map(|(_, access)| *access).max().unwrap_or_default()
+    }
+
+    /// The rules that allow more than the grants, each as a sentence.
+    pub(super) fn losses(&self) -> Vec<String> {
+        let is_lost = |key: &str| self.access(key) < self.rules.access(key);
+        let mut losses = Vec::new();
+        let named_like_folders =
+            self.protected.iter().filter(|path| self.keys.contains(path.as_str()) && self.by_path.len() <= Grants::MAX);
+        let single_keys: BTreeSet<&String> = self.rules.exact.keys().chain(named_like_folders).collect();
+        for key in single_keys.into_iter().filter(|key| is_lost(key)) {
+            let access = self.rules.access(key);
+            losses.push(format!("It cannot {} the single key {key:?}, because a grant would also cover the keys below it", access.name()));
+        }
+        let prefixes: BTreeSet<&str> = self.rules.prefixes.keys().map(String::as_str).chain([""]).collect();
+        let mut folders: BTreeSet<String> = self.protected.iter().map(|path| folder(path)).collect();
+        folders.retain(|folder| !prefixes.contains(folder.as_str()) && self.by_path.len() <= Grants::MAX);
+        for prefix in prefixes.into_iter().chain(folders.iter().map(String::as_str)).filter(|prefix| is_lost(&any_with_prefix(prefix))) {
+            let access = self.rules.access(&any_with_prefix(prefix)).name();
+            let reason = match prefix.strip_suffix('/') {
+                None if !prefix.is_empty() => "a grant ends at a slash",
+                Some(path) if !is_path(path) => "a path has at most 8 parts of 64 ASCII characters, without spaces",
+                _ => "a grant cannot leave out the keys for which the policy allows less",
+            };
+            losses.push(format!("Of the keys that start with {prefix:?}, it can {access} only those in its grants, because {reason}"));
+        }
+        losses
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NAMES: [&str; 9] = ["", "a", "a/", "a/b", "a/b/", "a/bc", "a/b/c/", "ab/", "a b/"];
+    const KEYS: [&str; 7] = ["a/b", "a/b/c/d", "a/bc/d", "a/x", "ab/c", "a b/c", "z"];
+    const LATER_KEYS: [&str; 7] = ["a/b/new", "a/b/c/new", "a/bcd", "a/new", "ab/new", "abc", "new/a"];
+
+    /// Each rule that can be made of the names.
+    fn all_rules() -> Vec<(&'static str, bool, Access)> {
+        let kinds = [true, false].into_iter().flat_map(|is_prefix| [Access::Deny, Access::Read, Access::Write].map(|all| (is_prefix, all)));
+        kinds.flat_map(|(is_prefix, access)| NAMES.map(|name| (name, is_prefix, access))).collect()
+    }
+
+    #[test]
+    fn grants_never_allow_more_than_the_rules_and_a_loss_is_named() {
+        let keys = BTreeSet::from(KEYS);
+        let mut open = NameRules::default();
+        open.add("", true, Access::Read);
+        for (first, second) in all_rules().into_iter().flat_map(|first| all_rules().into_iter().map(move |second| (first, second))) {
+            let mut rules = NameRules::default();
+            rules.add(first.0, first.1, first.2);
+            rules.add(second.0, second.1, second.2);
+            for anonymous in [&NameRules::default(), &open] {
+                let protected = paths_to_protect(anonymous, &[&rules], &keys);
+                let grants = KeyGrants::new(&rules, &protected, &keys);
+                let has_losses = !grants.losses().is_empty();
+                for key in KEYS.into_iter().chain(LATER_KEYS) {
+                    assert!(grants.access(key) <= rules.access(key), "{first:?} {second:?} {key}: {:?}", grants.by_path);
+                    assert!(grants.access(key) == rules.access(key) || has_losses, "{first:?} {second:?} {key}: {:?}", grants.by_path);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Protects the paths that Consul's ACLs close.
+
+use std::collections::BTreeSet;
+
+use hivemind_api::model::GrantsSetting;
+use hivemind_client::later::{MAX_STEPS, PROTECTED};
+
+use super::cluster::{self, CREDENTIAL_ADVICE, Cluster, Entries, KEY_TABLE};
+use super::consul::policy::{Access, any_with_prefix};
+use super::consul::site::Site;
+use super::key_paths::{guard, paths_to_protect};
+use super::ledger::{Decision, Ledger, Step, Version, short_hash};
+use super::plan::{Kind, Plan, Verdict};
+use crate::error::CliError;
+
+pub(super) struct Protections {
+    /// All protected paths after the import.
+    pub(super) paths: BTreeSet<String>,
+    new: Vec<(String, Decision)>,
+    /// Why `--apply` would be refused.
+    obstacle: Option<String>,
+}
+
+impl Protections {
+    /// The import never ends a protection.
+    pub(super) async fn plan(
+        site: &Site,
+        cluster: &Cluster,
+        here: &Entries,
+        ledger: &mut Ledger,
+        plan: &mut Plan,
+    ) -> Result<Self, CliError> {
+        let tokens: Vec<_> = site.acl.tokens.iter().filter_map(|token| token.rules.as_ref().ok()).map(|rules| &rules.keys).collect();
+        let anonymous = &site.acl.anonymous.keys;
+        let wanted = paths_to_protect(anonymous, &tokens, &site.keys.keys().map(String::as_str).collect());
+        let mut protections = Protections { paths: here.protected.clone(), new: Vec::new(), obstacle: None };
+        let mark = Version::of(&[]);
+        for path in &wanted {
+            let present = if here.protected.contains(path) { mark.clone() } else { Version::default() };
+            let decision =
+                ledger.decide(format!("protection/{}/{}", cluster.region, short_hash(&[path.as_bytes()])), mark.clone(), present);
+            match decision.step {
+                Step::Create => {
+                    plan.add(Kind::Protection, path, Verdict::Same, "to protect before its keys are copied");
+                    protections.paths.insert(path.clone());
+                    protections.new.push((path.clone(), decision));
+                }
+                Step::Equal => plan.add(Kind::Protection, path, Verdict::Same, "protected"),
+                _ => plan.add(Kind::Protection, path, Verdict::Differs, "its protection was ended here, so all hosts can read its keys"),
+            }
+        }
+        let is_open_later = |prefix: &&str| {
+            anonymous.access(&any_with_prefix(prefix)) == Access::Deny && guard(&wanted, &any_with_prefix(prefix)).is_none()
+        };
+        let prefixes: BTreeSet<&str> = anonymous.prefixes.keys().map(String::as_str).chain([""]).collect();
+        for prefix in prefixes.into_iter().filter(is_open_later) {
+            let detail =
+                "outside the protected paths, all hosts can read them; protect a new folder first, with `hivemind kv protect PATH`";
+            let subject = if prefix.is_empty() { "later keys".to_owned() } else { format!("later keys that start with {prefix:?}") };
+            plan.add(Kind::Protection, subject, Verdict::Differs, detail);
+        }
+        if !wanted.is_empty() {
+            protections.obstacle = obstacle(cluster).await?;
+        }
+        if let Some(obstacle) = &protections.obstacle {
+            plan.add(Kind::Protection, "all paths", Verdict::CannotMove, obstacle);
+        }
+        Ok(protections)
+    }
+
+    /// Fails if keys that Consul closes could not be copied safely.
+    pub(super) fn check(&self) -> Result<(), CliError> {
+        match &self.obstacle {
+            Some(obstacle) => Err(CliError::Refused(format!("{obstacle}; nothing was changed"))),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) async fn apply(&self, cluster: &Cluster, ledger: &mut Ledger) -> Result<(), CliError> {
+        if !self.paths.is_empty() {
+            ledger.protect(&cluster.client).await?;
+        }
+        // These need no announcement: the next import confirms a mark that it finds.
+        for batch in self.new.chunks(MAX_STEPS) {
+            let steps = batch.iter().map(|(path, _)| cluster::set_step(format!("{PROTECTED}{path}"), &[], 0, None)).collect();
+            cluster::transact(&cluster.key_client, KEY_TABLE, steps).await?;
+            for (_, decision) in batch {
+                ledger.confirm(decision);
+            }
+        }
+        ledger.save(&cluster.client).await
+    }
+}
+
+async fn obstacle(cluster: &Cluster) -> Result<Option<String>, CliError> {
+    let grants: GrantsSetting = cluster.client.get("/api/v1/grants").await?;
+    if !grants.enabled {
+        return Ok(Some("grants are off, so no protection would hold; first run `hivemind grants on`".to_owned()));
+    }
+    Ok((!cluster.client.has_credential()).then(|| format!("a host cannot write protected keys; {CREDENTIAL_ADVICE}")))
+}

@@ -1,0 +1,256 @@
+//! Translates the services of this host's agent, each into a host file with all checks that count for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hivemind_sections::HealthStatus;
+use hivemind_sections::catalog::names;
+use hivemind_sections::limits::MAX_WEIGHT;
+
+use super::checks::{Check, without_effect};
+use super::consul::agent_files::{AgentFiles, Definition, invalid};
+use super::consul::fields::Fields;
+use super::consul::site::Site;
+use super::gaps::Gaps;
+use super::host_files::HostFiles;
+use super::ledger::Step;
+use super::plan::{Kind, Plan, Verdict};
+use super::toml_table::TomlTable;
+use crate::error::CliError;
+
+const NO_MESH: &str = "hivemind has no service mesh; let its clients connect directly";
+
+struct Service {
+    id: String,
+    table: TomlTable,
+    /// Each is a sentence.
+    differences: Vec<String>,
+    /// Why it cannot move, and what to do.
+    obstacle: Option<String>,
+}
+
+/// The services and checks in the files of the agent.
+pub(super) struct Services {
+    by_id: BTreeMap<String, Service>,
+    checks: Vec<Check>,
+}
+
+impl Services {
+    pub(super) fn translate(files: &AgentFiles) -> Result<Self, CliError> {
+        let mut all = Services { by_id: BTreeMap::new(), checks: Vec::new() };
+        for Definition { file, fields } in files.services.iter().cloned() {
+            all.add_service(fields).map_err(|reason| invalid(&file, &reason))?;
+        }
+        for Definition { file, fields } in files.checks.iter().cloned() {
+            all.add_check(Check::of_file(fields).map_err(|reason| invalid(&file, &reason))?);
+        }
+        Ok(all)
+    }
+
+    fn add_service(&mut self, mut fields: Fields) -> Result<(), String> {
+        let name = fields.text("name")?.ok_or("a service has no `name`")?;
+        let id = fields.text("id")?.unwrap_or_else(|| name.clone());
+        let mut checks = [fields.blocks("checks")?, fields.blocks("check")?].concat();
+        checks.retain(|check| !check.clone().rest().is_empty());
+        let is_numbered = checks.len() > 1;
+        for (number, check) in (1..).zip(checks) {
+            let default_id = if is_numbered { format!("service:{id}:{number}") } else { format!("service:{id}") };
+            self.add_check(Check::of_service(check, &id, default_id)?);
+        }
+        let mut service = Service::translate(id.clone(), &name, fields)?;
+        if self.by_id.contains_key(&id) {
+            service.differences.push("It has several definitions, and the last one counts".to_owned());
+        }
+        self.by_id.insert(id, service);
+        Ok(())
+    }
+
+    /// As in Consul, a check replaces an earlier one with its id.
+    fn add_check(&mut self, mut check: Check) {
+        if let Some(earlier) = self.checks.iter().position(|earlier| earlier.id == check.id) {
+            self.checks.remove(earlier);
+            check.differences.push("It has several definitions, and the last one counts".to_owned());
+        }
+        self.checks.push(check);
+    }
+
+    fn checks_of(&self, id: &str) -> impl Iterator<Item = &Check> {
+        self.checks.iter().filter(move |check| check.instance.as_ref().is_none_or(|instance| instance == id))
+    }
+
+    /// Why a service gets no file. Without one of its checks, it would be in DNS while it is dead.
+    fn obstacle(&self, service: &Service, site: &Site) -> Option<String> {
+        if let Some(check) = self.checks_of(&service.id).find(|check| check.obstacle.is_some()) {
+            return Some(format!("its check {} cannot move; replace that, and run the import again", check.id));
+        }
+        let mut failing = site.own_checks.values().filter(|check| check.status() == HealthStatus::Failing && !self.has_check(&check.id));
+        if let Some(check) = failing.find(|check| check.instance.is_empty() || check.instance == service.id) {
+            return Some(format!(
+                "it would pass here, but fails in Consul by {}, which is in no file; end that, and run the import again",
+                check.id
+            ));
+        }
+        service.obstacle.clone()
+    }
+
+    fn has_check(&self, id: &str) -> bool {
+        self.checks.iter().any(|check| check.id == id)
+    }
+
+    fn file_text(&self, service: &Service) -> String {
+        let mut text = "# From `hivemind import consul`. If you change or delete this file, later imports leave it so.\n".to_owned();
+        text += &format!("[[service]]\n{}", service.table.lines);
+        for check in self.checks_of(&service.id) {
+            text += &format!("\n[[service.checks]]\n{}", check.table.lines);
+        }
+        text
+    }
+
+    /// Decides what happens to each host file. `files` is `None` if this machine has no folder for them.
+    pub(super) fn plan(&self, site: &Site, mut files: Option<&mut HostFiles>, gaps: &mut Gaps, plan: &mut Plan) -> Result<(), CliError> {
+        let mut obstacles = BTreeMap::new();
+        let mut texts = BTreeMap::new();
+        for (id, service) in &self.by_id {
+            let no_folder = || files.is_none().then(|| "run the import on the host of the agent, which needs the role host".to_owned());
+            match self.obstacle(service, site).or_else(no_folder) {
+                Some(obstacle) => drop(obstacles.insert(id.clone(), obstacle)),
+                None => drop(texts.insert(id.clone(), self.file_text(service))),
+            }
+        }
+        let mut moved = BTreeSet::new();
+        if let Some(files) = &mut files {
+            files.plan_deletions(|id| self.by_id.contains_key(id) || site.own_instances.contains_key(id), plan)?;
+            obstacles.extend(files.remove_invalid(&mut texts)?);
+            for (id, text) in texts {
+                let step = files.decide(&id, text)?;
+                self.plan_service(&self.by_id[&id], step, &files.name_of(&id), site, gaps, plan);
+                moved.insert(id);
+            }
+        }
+        for (id, obstacle) in obstacles {
+            gaps.add_expected(&site.agent.node_name, &id, "it cannot move");
+            plan.add(Kind::Service, id, Verdict::CannotMove, obstacle);
+        }
+        self.plan_checks(&moved, plan);
+        self.plan_registered(site, gaps, plan);
+        Ok(())
+    }
+
+    fn plan_service(&self, service: &Service, step: Step, file: &str, site: &Site, gaps: &mut Gaps, plan: &mut Plan) {
+        let node = &site.agent.node_name;
+        let action = match step {
+            Step::Keep(reason) => {
+                gaps.add(node, &service.id, "its host file was changed or deleted here");
+                plan.add(Kind::Service, &service.id, Verdict::Differs, format!("{file}: {reason}"));
+                return;
+            }
+            Step::Create => format!("to write to {file}"),
+            Step::Replace => format!("to update in {file}"),
+            _ => format!("in {file}"),
+        };
+        if self.checks_of(&service.id).any(|check| check.has_ttl) {
+            gaps.add_expected(node, &service.id, "it fails until its program reports here");
+        }
+        let mut differences = service.differences.clone();
+        if !site.own_instances.contains_key(&service.id) {
+            differences.push("The running agent does not have it".to_owned());
+        }
+        plan.add_moved(Kind::Service, &service.id, action, &differences);
+    }
+
+    fn plan_checks(&self, moved: &BTreeSet<String>, plan: &mut Plan) {
+        for check in &self.checks {
+            let mut differences = check.differences.clone();
+            let action = match (&check.obstacle, &check.instance) {
+                (Some(obstacle), _) => Err(obstacle.clone()),
+                (None, Some(id)) if moved.contains(id) => Ok(format!("in the file of {id}")),
+                (None, Some(id)) => Err(format!("its service {id} gets no host file; register the check with that service")),
+                (None, None) if moved.is_empty() => Err("it has no service to count for; add it to the host file of one".to_owned()),
+                (None, None) => {
+                    differences.push("It does not count for services that programs register".to_owned());
+                    Ok("in the file of each service".to_owned())
+                }
+            };
+            match action {
+                Ok(action) => plan.add_moved(Kind::Check, &check.id, action, &differences),
+                Err(obstacle) => plan.add(Kind::Check, &check.id, Verdict::CannotMove, obstacle),
+            }
+        }
+    }
+
+    /// What the agent has besides the files. Its API does not return the definitions of checks. A host file would also keep the program
+    /// from registering its service again.
+    fn plan_registered(&self, site: &Site, gaps: &mut Gaps, plan: &mut Plan) {
+        let again = "it was registered through the API; after the switch, restart its program or repeat the registration";
+        for (id, instance) in site.own_instances.iter().filter(|(id, _)| !self.by_id.contains_key(*id)) {
+            let is_in_other_file = instance.kind.is_empty() && site.agent.has_in_files(id);
+            if is_in_other_file {
+                gaps.add(&site.agent.node_name, id, "the import has not read its file");
+                plan.add(Kind::Service, id, Verdict::CannotMove, "the agent has it from another file; pass all its files and folders");
+                continue;
+            }
+            gaps.add_expected(&site.agent.node_name, id, "it is missing until its program registers it here");
+            plan.add(Kind::Service, id, Verdict::CannotMove, if instance.kind.is_empty() { again } else { NO_MESH });
+        }
+        for id in site.own_checks.keys().filter(|id| !self.has_check(id)) {
+            plan.add(Kind::Check, id, Verdict::CannotMove, "it is in none of these files; register it again after the switch");
+        }
+    }
+}
+
+impl Service {
+    fn translate(id: String, name: &str, mut fields: Fields) -> Result<Self, String> {
+        let mut service = Service { id, table: TomlTable::default(), differences: Vec::new(), obstacle: None };
+        service.table.text("name", name);
+        service.table.text("id", &service.id);
+        let port = fields.number("port")?;
+        service.table.plain("port", port);
+        if port == 0 {
+            let advice = "a host file needs a port; add one, or register the service on Consul's port after the switch";
+            service.obstacle = Some(advice.to_owned());
+        }
+        if fields.text("kind")?.is_some() {
+            service.obstacle = Some(NO_MESH.to_owned());
+        }
+        if let Some(address) = fields.text("address")? {
+            service.table.text("address", &address);
+        }
+        service.add_tags(name, fields.texts("tags")?);
+        service.table.pairs("meta", fields.map::<String>("meta", "a text")?);
+        service.add_weights(fields.block("weights")?)?;
+        // Consul never answers with an instance that fails.
+        service.table.text("when_all_fail", "empty");
+        // A host file needs no token.
+        fields.has("token");
+        service.differences.extend(without_effect(fields));
+        Ok(service)
+    }
+
+    fn add_tags(&mut self, name: &str, mut tags: Vec<String>) {
+        let count = tags.len();
+        let mut seen = BTreeSet::new();
+        tags.retain(|tag| !tag.is_empty() && seen.insert(tag.clone()));
+        if tags.len() < count {
+            self.differences.push("It loses its empty and repeated tags".to_owned());
+        }
+        let changes_case = |tag: &String| names::plain_label(tag).is_some_and(|label| label != *tag);
+        if name != name.to_ascii_lowercase() || tags.iter().any(changes_case) {
+            self.differences.push("Lists have its name, and tags that are DNS labels, in lower case".to_owned());
+        }
+        self.table.texts("tags", &tags);
+    }
+
+    fn add_weights(&mut self, mut weights: Fields) -> Result<(), String> {
+        let passing = weights.number("passing")?;
+        if passing > 1 {
+            self.table.plain("weight", passing.min(MAX_WEIGHT.into()));
+        }
+        if passing > MAX_WEIGHT.into() {
+            self.differences.push(format!("Its weight is {MAX_WEIGHT}, which is the limit"));
+        }
+        if weights.number("warning")? > 1 {
+            self.differences.push("Its weight for warnings is 1".to_owned());
+        }
+        self.differences.extend(without_effect(weights));
+        Ok(())
+    }
+}

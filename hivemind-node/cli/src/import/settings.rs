@@ -1,0 +1,193 @@
+//! Compares the settings of the agent with those of this host. The import changes no setting: its lines say which to set.
+
+use hivemind_api::Anonymous;
+use hivemind_core::role::SettingValue;
+use hivemind_daemon::roles::DNS_ROLE;
+use serde_json::Value;
+
+use super::cluster::{CONSUL_ROLE, Cluster};
+use super::consul::agent_files::{AgentFiles, Definition};
+use super::consul::fields::Fields;
+use super::consul::policy::{Access, any_with_prefix};
+use super::consul::site::{Agent, Site};
+use super::plan::{Kind, Plan, Verdict};
+use super::tokens::{Rights, Scope};
+
+/// The settings in files whose values the running agent reports. They have lines of their own.
+const COMPARED: &str = "datacenter node_name node_meta domain alt_domain acl_default_policy acl_enable_key_list_policy";
+
+/// What becomes of the other settings in files. A name that ends in `_` stands for all with this start.
+const KNOWN: [(&str, Verdict, &str); 9] = [
+    (
+        "server bootstrap bootstrap_expect retry_ start_join start_join_wan rejoin_after_leave data_dir node_id disable_ raft_ autopilot \
+         performance gossip_ serf_ leave_on_terminate skip_leave_on_interrupt reconnect_ protocol pid_file primary_datacenter \
+         check_update_interval enable_debug limits acl_datacenter acl_down_policy acl_ttl acl_master_token acl_agent_ \
+         acl_replication_token acl_enforce_version_8",
+        Verdict::Same,
+        "not needed: it is about running Consul itself",
+    ),
+    (
+        "encrypt encrypt_ auto_encrypt auto_config verify_ ca_ cert_file key_file tls tls_ server_name",
+        Verdict::Differs,
+        "hivemind encrypts with certificates of its own; clients that use HTTPS need the output of `hivemind ca`",
+    ),
+    ("bind_addr advertise_ client_addr addresses ports unix_sockets", Verdict::Differs, "the addresses of hivemind are in its node.toml"),
+    ("enable_script_checks enable_local_script_checks", Verdict::Differs, "only host files can have checks that run programs"),
+    ("log_ enable_syslog syslog_facility telemetry", Verdict::Differs, "hivemind has its own log, and its own metrics at /metrics"),
+    ("ui ui_", Verdict::Differs, "`hivemind ui` opens the console"),
+    ("recursor recursors", Verdict::CannotMove, "hivemind answers only for its zones; let a resolver forward these to it"),
+    ("connect config_entries enable_central_service_config", Verdict::CannotMove, "hivemind has no service mesh"),
+    ("acl_token", Verdict::CannotMove, DEFAULT_TOKEN),
+];
+
+const DEFAULT_TOKEN: &str = "requests without a token have the grants of their host; give the token to the programs that rely on it";
+
+pub(super) fn plan(site: &Site, cluster: &Cluster, scope: &Scope<'_>, files: &AgentFiles, plan: &mut Plan) {
+    let agent = &site.agent;
+    let text = |value: &SettingValue| value.text("").map(str::to_owned);
+    let has_datacenter = cluster.setting(CONSUL_ROLE, "datacenter", text).as_ref() == Some(&agent.datacenter);
+    let subject = format!("datacenter {}", agent.datacenter);
+    compare(plan, subject, has_datacenter, &format!("set roles.consul_api.datacenter = {:?}", agent.datacenter));
+    let advice = format!("this host is {} here, so programs get that name from their agent", cluster.name);
+    compare(plan, format!("node name {}", agent.node_name), agent.node_name == cluster.name, &advice);
+    plan_addresses(agent, cluster, plan);
+    plan_zones(agent, cluster, plan);
+    for (name, value) in agent.node_meta.iter().filter(|(name, _)| !name.starts_with("consul-")) {
+        let label = format!("{name}={value}");
+        let has_label = cluster.settings.as_ref().is_some_and(|settings| settings.commands.labels.contains(&label));
+        compare(plan, format!("node metadata {label}"), has_label, "add it to the setting `labels`");
+    }
+    plan_anonymous(site, cluster, scope, plan);
+    if files.settings.is_empty() {
+        plan.add(Kind::Setting, "the files of the agent", Verdict::CannotMove, "none was read; pass its folder, such as /etc/consul.d");
+    }
+    for Definition { file, fields } in &files.settings {
+        let file = file.file_name().unwrap_or_default().to_string_lossy();
+        for (name, value) in fields.clone().into_entries() {
+            plan_setting(&name, value, &file, plan);
+        }
+    }
+    for file in &files.skipped {
+        let detail = "not read; as in Consul, only the files *.json and *.hcl of a folder count";
+        plan.add(Kind::Setting, file.display().to_string(), Verdict::Same, detail);
+    }
+}
+
+fn compare(plan: &mut Plan, subject: String, is_same: bool, advice: &str) {
+    if is_same {
+        plan.add(Kind::Setting, subject, Verdict::Same, "");
+    } else {
+        plan.add(Kind::Setting, subject, Verdict::Differs, advice);
+    }
+}
+
+fn plan_addresses(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
+    let kinds = [
+        ("HTTP", &agent.http_addresses, CONSUL_ROLE, 8500),
+        ("HTTPS", &agent.https_addresses, CONSUL_ROLE, 8500),
+        ("DNS", &agent.dns_addresses, DNS_ROLE, 53),
+    ];
+    for (kind, addresses, role, default_port) in kinds {
+        let listen = cluster.setting(role, "listen", |value| value.addresses(default_port));
+        // DNS has each address again for UDP.
+        for address in addresses.iter().filter(|address| !address.starts_with("udp://")) {
+            let Some(address) = address.strip_prefix("tcp://") else {
+                plan.add(Kind::Setting, format!("{kind} at {address}"), Verdict::CannotMove, "let its clients use TCP");
+                continue;
+            };
+            let has_address = listen.iter().flatten().any(|own| own.to_string() == address);
+            let is_open = address.parse::<std::net::SocketAddr>().is_ok_and(|address| !address.ip().is_loopback());
+            let advice = match kind {
+                _ if listen.is_none() => format!("give this host the role {role} with this address, or point its clients at another host"),
+                "HTTPS" => "roles.consul_api.listen has HTTPS only beyond loopback, with the CA of hivemind".to_owned(),
+                "HTTP" if is_open => "add it to roles.consul_api.listen, and its IP address to http.plaintext".to_owned(),
+                _ => format!("add it to roles.{role}.listen at the switch"),
+            };
+            let is_plain = kind == "DNS" || (kind == "HTTP" && !is_open);
+            compare(plan, format!("{kind} at {address}"), has_address && is_plain, &advice);
+        }
+    }
+}
+
+fn plan_zones(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
+    for zone in agent.zones() {
+        let advice = format!("each DNS server needs \"{zone}.\" in roles.dns_processor.zones");
+        compare(plan, format!("zone {zone}"), cluster.serves_zone(&zone) == Some(true), &advice);
+    }
+}
+
+fn plan_anonymous(site: &Site, cluster: &Cluster, scope: &Scope<'_>, plan: &mut Plan) {
+    let rules = &site.acl.anonymous;
+    let highest = rules.keys.highest().max(rules.services.highest());
+    // The setting opens all services, and all keys that are not protected.
+    let by_default = rules.keys.access(&any_with_prefix("")).min(rules.services.lowest());
+    let (name, wanted) = match highest {
+        Access::Deny => ("none", Anonymous::None),
+        Access::Write if by_default == Access::Write => ("write", Anonymous::Write),
+        Access::Read | Access::Write => ("read", Anonymous::Read),
+    };
+    let mut differences = Vec::new();
+    if cluster.settings.as_ref().is_none_or(|settings| settings.http.anonymous != wanted) {
+        differences.push(format!("Set http.anonymous = \"{name}\""));
+    }
+    if highest > Access::Deny && rules.services.lowest().min(rules.nodes.lowest()) == Access::Deny {
+        differences.push("That shows them all services and nodes, of which Consul hides some".to_owned());
+    }
+    if highest == Access::Write && wanted != Anonymous::Write {
+        differences.push("They cannot write, because the setting would allow too much; give their programs a credential".to_owned());
+    }
+    let Rights { mut grants, losses, .. } = scope.rights(rules);
+    differences.extend(losses);
+    grants.retain(|grant| !grant.starts_with("register") && *grant != format!("read {}/kv", cluster.region));
+    if !grants.is_empty() && !cluster.has_grants(&grants) {
+        differences.push(format!("For keys they have the grants of their host, which needs {}", grants.join(", ")));
+    }
+    if wanted == Anonymous::Write && rules.keys.samples().any(|key| rules.keys.access(&key) == Access::Read) {
+        differences.push("A voter has all grants, so there they also write the keys that Consul lets them only read".to_owned());
+    }
+    let subject = if site.acl.is_enabled { "the anonymous token" } else { "requests without a token" };
+    plan.add_moved(Kind::Token, subject, format!("the setting http.anonymous = \"{name}\" takes its place"), &differences);
+    if !site.acl.is_enabled {
+        let ignores = cluster.setting(CONSUL_ROLE, "ignore_unknown_tokens", SettingValue::boolean) == Some(true);
+        let advice = "Consul has no ACLs, and ignores them; if a program sends one, set roles.consul_api.ignore_unknown_tokens = true";
+        compare(plan, "unknown tokens".to_owned(), ignores, advice);
+    }
+    if site.agent.has_list_policy {
+        plan.add(Kind::Setting, "enable_key_list_policy", Verdict::Differs, "a credential can list all keys that it can read");
+    }
+}
+
+/// A value can be a secret, so a line has only the name.
+fn plan_setting(name: &str, value: Value, file: &str, plan: &mut Plan) {
+    let mut add = |subject: &str, verdict, detail: &str| plan.add(Kind::Setting, format!("{subject} in {file}"), verdict, detail);
+    let blocks = Fields::all_in(value).unwrap_or_default();
+    match name.to_lowercase().as_str() {
+        name if COMPARED.split(' ').any(|compared| compared == name) => {}
+        "acl" => {
+            if blocks.into_iter().any(|mut acl| acl.block("tokens").is_ok_and(|mut tokens| tokens.has("default"))) {
+                add("acl.tokens.default", Verdict::CannotMove, DEFAULT_TOKEN);
+            }
+            add(name, Verdict::Same, "its tokens are among those below, and the rest is about running Consul itself");
+        }
+        "watches" => {
+            for mut watch in blocks {
+                let parts = ["type", "key", "prefix", "service", "name"].map(|name| watch.text(name).ok().flatten());
+                let subject = format!("the watch for {}", Vec::from_iter(parts.into_iter().flatten()).join(" "));
+                add(&subject, Verdict::CannotMove, "run its handler with `hivemind watch`, or with `consul watch` as a service");
+            }
+        }
+        "dns_config" => {
+            for (option, _) in blocks.into_iter().flat_map(Fields::into_entries) {
+                let detail = "answers have all instances that do not fail, may be cached for 5 s, and need no leader";
+                add(&format!("dns_config.{option}"), Verdict::Differs, detail);
+            }
+        }
+        lower => {
+            let is_meant = |known: &str| known == lower || (known.ends_with('_') && lower.starts_with(known));
+            match KNOWN.iter().find(|(names, _, _)| names.split(' ').any(is_meant)) {
+                Some((_, verdict, detail)) => add(name, *verdict, detail),
+                None => add(name, Verdict::CannotMove, "the import does not know it; check whether a program relies on it"),
+            }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Compares the health of instances and the DNS answers of both running systems.
+//!
+//! A difference that nothing can remove before the switch has the verdict "cannot move". All others make `--verify` fail.
+
+use std::collections::BTreeSet;
+
+use hivemind_api::model::{ListedInstance, ServiceStatus};
+use hivemind_sections::HealthStatus;
+
+use super::cluster::Cluster;
+use super::consul::catalog::{Instance, Node};
+use super::consul::site::Site;
+use super::dns;
+use super::dns_client::{DnsClient, answer_text};
+use super::gaps::Gaps;
+use super::outside::origin_of;
+use super::plan::{Kind, Plan, Verdict};
+use crate::error::CliError;
+
+pub(super) fn health(site: &Site, cluster: &Cluster, gaps: &Gaps, plan: &mut Plan) {
+    let here = cluster.instances_by_origin();
+    for (node, instance) in site.instances() {
+        let subject = format!("{} on {}", instance.id, node.name);
+        let listed = here.get(&origin_of(node, instance, cluster));
+        let Some(difference) = difference(node, instance, listed.copied()) else {
+            plan.add(Kind::Health, subject, Verdict::Same, status_name(node.status_of(instance)));
+            continue;
+        };
+        match gaps.get(node, instance) {
+            Some(gap) if gap.is_expected => plan.add(Kind::Health, subject, Verdict::CannotMove, &gap.reason),
+            Some(gap) if listed.is_none() => plan.add(Kind::Health, subject, Verdict::Differs, format!("{difference}: {}", gap.reason)),
+            _ => plan.add(Kind::Health, subject, Verdict::Differs, difference),
+        }
+    }
+}
+
+fn status_name(status: HealthStatus) -> &'static str {
+    match status {
+        HealthStatus::Passing => "passing",
+        HealthStatus::Warning => "warning",
+        HealthStatus::Failing => "critical",
+    }
+}
+
+fn difference(node: &Node, instance: &Instance, listed: Option<&ListedInstance>) -> Option<String> {
+    let Some(listed) = listed else { return Some("only Consul has it".to_owned()) };
+    let here = &listed.detail.instance;
+    let status_here = match here.status {
+        ServiceStatus::Passing | ServiceStatus::Unchecked => HealthStatus::Passing,
+        ServiceStatus::Warning => HealthStatus::Warning,
+        ServiceStatus::Failing | ServiceStatus::Draining | ServiceStatus::Maintenance | ServiceStatus::Unknown => HealthStatus::Failing,
+    };
+    let status = node.status_of(instance);
+    if status != status_here {
+        let output = if here.output.is_empty() { String::new() } else { format!(": {}", here.output) };
+        return Some(format!("it is {} in Consul, and {} here{output}", status_name(status), here.status.name()));
+    }
+    let tags = |tags: &[String]| BTreeSet::from_iter(tags.iter().filter(|tag| !tag.is_empty()).map(|tag| tag.to_lowercase()));
+    (instance.port != here.port || tags(&instance.tags) != tags(listed.all_tags())).then(|| "its port or its tags differ".to_owned())
+}
+
+pub(super) async fn dns(
+    site: &Site,
+    cluster: &Cluster,
+    gaps: &Gaps,
+    consul: &mut DnsClient,
+    own: &mut DnsClient,
+    plan: &mut Plan,
+) -> Result<(), CliError> {
+    let forecasts = dns::forecasts(site, cluster, gaps);
+    for (name, _, forecast) in dns::in_zones(&forecasts, &site.agent) {
+        let of_consul = consul.ask(&name, forecast.types).await?;
+        let here = own.ask(&name, forecast.types).await?;
+        let answers = format!("Consul answers {}, and hivemind {}", answer_text(&of_consul), answer_text(&here));
+        match forecast.expected_reasons() {
+            _ if of_consul == here => plan.add(Kind::Dns, name, Verdict::Same, answer_text(&here)),
+            Some(reasons) => plan.add(Kind::Dns, name, Verdict::CannotMove, format!("{answers}. {reasons}")),
+            None => plan.add(Kind::Dns, name, Verdict::Differs, answers),
+        }
+    }
+    Ok(())
+}
