@@ -25,7 +25,7 @@ fn a_repeated_import_adds_no_version_and_a_rollback_returns_value_and_flags() {
     let new = json!({ "key": "a", "value": "Mgo=", "flags": 0 });
     import(&host, "t", &json!([old]));
     // They fill more than a page between the keys of the file.
-    import(&host, "t", &Value::from_iter((0..1_100).map(|number| json!({ "key": format!("m/{number}"), "value": "eHh4".repeat(400) }))));
+    import(&host, "t", &Value::from_iter((0..3).map(|number| json!({ "key": format!("m/{number}"), "value": "eHh4".repeat(120_000) }))));
     let file = json!([old, new, { "key": "lease", "value": "", "ttl_s": 600 }, { "key": "z/with space", "value": "/w==", "flags": 7 }]);
     assert_eq!(import(&host, "t", &file)["unchanged"], 1, "of two equal keys, the last one counts");
     assert_eq!(exported("a"), new);

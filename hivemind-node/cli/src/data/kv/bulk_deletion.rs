@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::key_escape::unescape;
-use hivemind_api::model::{DeletedKeys, KeyPage, LeftOut, Permitted};
+use hivemind_api::key_escape::{stored_prefix, unescape};
+use hivemind_api::model::{DeletedKeys, KeyNames, KeyPage, LeftOut, Permitted};
 use hivemind_client::later::PROTECTED;
+use hivemind_client::percent_encoded;
 use hivemind_client::routes::{self, Route};
 use hivemind_core::printable::Printable;
 use serde_json::json;
@@ -89,12 +90,30 @@ impl Table {
         Ok(())
     }
 
+    /// The first folders and keys with a prefix. A cluster with older voters refuses this request.
+    async fn names_with_prefix(&self, prefix: &str) -> Result<KeyNames, CliError> {
+        let path = format!("/api/v1/folder?table={}&prefix={}", percent_encoded(&self.name), percent_encoded(&stored_prefix(prefix)));
+        self.client.get_current_records(&path).await
+    }
+
     /// Names what a user may not expect, and asks on a terminal. Scripts have always run the command without a question.
     async fn announce(&self, selection: &Route, prefix: Option<&str>, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
         let asks = !is_confirmed && is_at_terminal();
         let mut neighbors = Neighbors::of(prefix);
         if !asks && !neighbors.are_possible() {
             return Ok(());
+        }
+        // A script may delete millions of keys. One page of names is enough for the note.
+        if !asks {
+            match self.names_with_prefix(prefix.unwrap_or_default()).await {
+                Ok(folder) => {
+                    folder.names.iter().for_each(|name| neighbors.add(&unescape(name)));
+                    neighbors.note(printer);
+                    return Ok(());
+                }
+                Err(CliError::Refused(_)) => {}
+                Err(error) => return Err(error),
+            }
         }
         let mut count = 0;
         let note_key = |key: String| {
