@@ -66,6 +66,8 @@ pub(crate) struct Publisher<'a> {
     file_errors: BTreeMap<PathBuf, Vec<String>>,
     /// The services that this process has published last.
     published: Option<HostServices>,
+    /// The labels that the node has sent last.
+    labels: Vec<String>,
     /// The version of the config, or why it was refused.
     outcome: Result<Seq, String>,
     /// When to look at the problems again.
@@ -92,6 +94,7 @@ impl<'a> Publisher<'a> {
             refused: None,
             file_errors: BTreeMap::new(),
             published: None,
+            labels: Vec::new(),
             outcome: Ok(Seq(0)),
             recheck: None,
         }
@@ -126,6 +129,10 @@ impl<'a> Publisher<'a> {
     async fn answer(&mut self, batch: Vec<Request>) {
         let mut responses = Vec::new();
         for (request, reply) in batch {
+            if let Some(labels) = &request.labels {
+                self.labels.clone_from(labels);
+                self.services.has_changed = true;
+            }
             let response = self.services.handle(&request, self.watch).await;
             responses.push((response, request.dry_run || request.changes.is_empty(), reply));
             // The next request must see a service that this one has written to a file.
@@ -190,8 +197,12 @@ impl<'a> Publisher<'a> {
         }
         let nothing = HostServices::default();
         let before = self.published.as_ref().unwrap_or(&nothing);
+        let mut services = self.services.to_publish(self.published.as_ref());
+        if let Some(services) = &mut services {
+            services.labels.clone_from(&self.labels);
+        }
         if let Some(host) = &self.host
-            && let Some(services) = self.services.to_publish(self.published.as_ref())
+            && let Some(services) = services
             && (self.has_new_content || services != *before)
         {
             log_health(before, &services);

@@ -34,12 +34,12 @@ const MAX_BYTES: usize = 64 << 10;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct OutsideService {
-    /// The machine.
+    /// The machine on which the instance runs.
     pub node: OutsideNode,
     /// The instance. `None`: the entry only says that the node exists.
     ///
     /// The entry keeps `id`, `name`, `address`, `port`, `tags`, `meta`, `weight`, `checks` and `extra`. The default of the id is the name,
-    /// and an empty address is that of the node. Clients do not get the instance while one of its checks, or one of the node, is failing.
+    /// and an empty address means the node. Clients do not get the instance while one of its checks, or one of the node, is failing.
     pub service: Option<ServiceEntry>,
 }
 
@@ -74,7 +74,7 @@ struct Details {
 struct ServiceDetails {
     id: String,
     name: String,
-    /// Whether the address of the endpoint is that of the service, even if the node has the same.
+    /// Whether the service has an address of its own, even if the node has the same.
     has_address: bool,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     checks: BTreeMap<String, CheckState>,
@@ -86,6 +86,14 @@ impl OutsideService {
     /// The value with these fields.
     pub fn new(node: OutsideNode, service: Option<ServiceEntry>) -> Self {
         OutsideService { node, service }
+    }
+
+    /// An instance with the defaults of such an entry.
+    pub fn instance(id: &str, name: &str, port: u16) -> ServiceEntry {
+        let mut service = ServiceEntry::new(name, port);
+        service.id = Some(id.to_owned());
+        service.when_all_fail = WhenAllFail::Empty;
+        service
     }
 
     /// The id of the instance. `None` for a node without one.
@@ -182,15 +190,13 @@ impl ServiceDetails {
     fn into_instance(self, node: &OutsideNode, entry: &Entry) -> Result<ServiceEntry, String> {
         let endpoint = entry.endpoints().get(ENDPOINT).and_then(|url| Endpoint::parse(url));
         let endpoint = endpoint.ok_or_else(|| format!("it lacks the endpoint `{ENDPOINT}`"))?;
-        let mut service = ServiceEntry::new(&self.name, endpoint.port.unwrap_or(0));
+        let mut service = OutsideService::instance(&self.id, &self.name, endpoint.port.unwrap_or(0));
         if self.has_address || endpoint.host != node.address {
             service.address = endpoint.host;
         }
-        service.id = Some(self.id);
         service.tags = entry.field("tags").unwrap_or_default();
         service.meta = entry.field("meta").unwrap_or_default();
         service.weight = entry.field("weight").unwrap_or(service.weight);
-        service.when_all_fail = WhenAllFail::Empty;
         service.checks = self.checks;
         service.extra = self.extra;
         Ok(service)
@@ -207,7 +213,7 @@ fn check_address(address: &str) -> Result<(), OutsideServiceError> {
     if is_valid { Ok(()) } else { Err(OutsideServiceError::Address(address.to_owned())) }
 }
 
-/// Port 0 is no port.
+/// Port 0 means that the service has none.
 fn endpoint_url(address: &str, port: u16) -> String {
     let host = if address.parse::<Ipv6Addr>().is_ok() { format!("[{address}]") } else { address.to_owned() };
     if port == 0 { format!("tcp://{host}") } else { format!("tcp://{host}:{port}") }

@@ -3,6 +3,7 @@
 //!
 //! An endpoint on `localhost` belongs to the member through which it was registered, and so does one with the address or name of a member.
 //! Any other address is a host outside the cluster. A private address that is registered on a ship means a machine of that ship.
+//! An entry can also name a node outside the cluster, as Consul's catalog does. All entries with that name are one host.
 //! An entry that the roles do not get completely is a problem.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -19,7 +20,7 @@ use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
-use hivemind_sections::catalog::{RegistryHost, ServiceEntry, is_site_local};
+use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_site_local, names};
 use tokio::sync::watch;
 
 use super::instances::{EntryInstances, Target};
@@ -104,7 +105,7 @@ impl ScopedAddress {
 /// An entry, and where its instances run now.
 struct PlacedEntry {
     entry: EntryInstances,
-    /// The host of each instance. `None`: it is not a member.
+    /// The host of each instance, or that of its outside node. `None`: it is not a member, or the outside node has the name of one.
     hosts: Vec<Option<NodeId>>,
 }
 
@@ -128,7 +129,11 @@ impl PlacedEntry {
                 _ => None,
             })
         };
-        self.entry.fault.clone().or_else(unknown_name).filter(|_| !self.entry.ignores_problems)
+        let taken_name = || {
+            let node = self.entry.outside_node.as_ref().filter(|_| self.hosts == [None])?;
+            Some(format!("its node has the name of the host {}", names::host_of_node(&node.name)?))
+        };
+        self.entry.fault.clone().or_else(unknown_name).or_else(taken_name).filter(|_| !self.entry.ignores_problems)
     }
 }
 
@@ -139,7 +144,7 @@ struct RegisteredServices {
     /// The entries with an endpoint on each host.
     entries_of: BTreeMap<NodeId, BTreeSet<Subject>>,
     /// What the view has for each host.
-    shown: BTreeMap<NodeId, Vec<ServiceEntry>>,
+    shown: BTreeMap<NodeId, RegistryHost>,
     /// The entries that the roles do not get completely, with the reason.
     faults: BTreeMap<Subject, String>,
     /// The entries for which a host has no room.
@@ -156,7 +161,7 @@ impl RegisteredServices {
         let mut affected = BTreeSet::new();
         if self.cluster_state.is_none() {
             // After a restart of the task, the view and the problems are those of its last run.
-            self.shown = view.registered.keys().map(|host| (*host, Vec::new())).collect();
+            self.shown = view.registered.keys().map(|host| (*host, RegistryHost::default())).collect();
             affected.extend(self.shown.keys());
             self.has_new_problems = true;
         } else if changed.is_empty() && self.entries.is_empty() {
@@ -172,7 +177,7 @@ impl RegisteredServices {
                 host.addresses.iter().map(move |peer| (ScopedAddress::new(peer.ip().to_canonical(), Some(host)), host.node))
             });
             self.by_address = by_address.collect();
-            let has_moved = |placed: &PlacedEntry| !self.hosts_of(&placed.entry, view).eq(placed.hosts.iter().copied());
+            let has_moved = |placed: &PlacedEntry| self.hosts_of(&placed.entry, view) != placed.hosts;
             let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
             moved.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
         }
@@ -189,7 +194,7 @@ impl RegisteredServices {
         affected.extend(self.entries.remove(key).into_iter().flat_map(|former| former.hosts).flatten());
         let former_fault = self.faults.remove(key);
         if let Some(entry) = copy.get(key).and_then(|record| EntryInstances::of(record)) {
-            let placed = PlacedEntry { hosts: self.hosts_of(&entry, view).collect(), entry };
+            let placed = PlacedEntry { hosts: self.hosts_of(&entry, view), entry };
             for host in placed.hosts.iter().flatten() {
                 self.entries_of.entry(*host).or_default().insert(key.clone());
                 affected.insert(*host);
@@ -201,9 +206,12 @@ impl RegisteredServices {
     }
 
     /// The host that each instance belongs to. `None`: it is neither a member nor down.
-    fn hosts_of(&self, entry: &EntryInstances, view: &View) -> impl Iterator<Item = Option<NodeId>> {
+    fn hosts_of(&self, entry: &EntryInstances, view: &View) -> Vec<Option<NodeId>> {
+        if let Some(node) = &entry.outside_node {
+            return vec![host_of_outside_node(node, entry, view)];
+        }
         let owner = entry.owner.as_ref().and_then(|owner| owner.find(view));
-        entry.instances.iter().map(move |(target, _)| match target {
+        let hosts = entry.instances.iter().map(move |(target, _)| match target {
             // The leader is about to delete the entry.
             _ if entry.owner.is_some() && owner.is_none() => None,
             _ if owner.is_some_and(|owner| target.leads_to(owner)) => owner.map(|owner| owner.node),
@@ -213,7 +221,9 @@ impl RegisteredServices {
                 let address = ScopedAddress::in_entry(*address, entry, view);
                 Some(self.by_address.get(&address).copied().unwrap_or_else(|| address.outside_host()))
             }
-        })
+            Target::OutsideNode => None,
+        });
+        hosts.collect()
     }
 
     /// Returns what is registered for a host, if that has changed.
@@ -222,30 +232,19 @@ impl RegisteredServices {
         keys.retain(|key| self.entries.get(key).is_some_and(|placed| placed.hosts.contains(&Some(host))));
         let without_room = self.entries_without_room(host, &keys);
         let entries = keys.iter().filter(|key| without_room.binary_search(key).is_err()).filter_map(|key| self.entries.get(key));
-        let (mut services, mut address) = (Vec::new(), None);
-        for placed in entries {
-            for (target, service) in placed.services_on(host) {
-                services.push(service.clone());
-                if let Target::Address(ip) = target
-                    && host.is_outside()
-                {
-                    address = Some(ScopedAddress::in_entry(*ip, &placed.entry, view));
-                }
-            }
-        }
+        let mut registered = registry_host(host, &entries.collect::<Vec<_>>(), view);
         self.has_new_problems |= self.without_room.remove(&host).unwrap_or_default() != without_room;
         self.without_room.extend((!without_room.is_empty()).then_some((host, without_room)));
         self.entries_of.extend((!keys.is_empty()).then_some((host, keys)));
-        if services.is_empty() {
+        if registered == RegistryHost::default() {
             return self.shown.remove(&host).map(|_| None);
         }
         // A program that renews its entry every minute must not change the view each time.
-        if self.shown.get(&host) == Some(&services) {
+        if self.shown.get(&host) == Some(&registered) {
             return None;
         }
-        self.shown.insert(host, services.clone());
-        let mut registered = RegistryHost::new(address.as_ref().map(|scoped| scoped.address), revision.0, services);
-        registered.ship = address.and_then(|scoped| scoped.ship);
+        self.shown.insert(host, registered.clone());
+        registered.revision = revision.0;
         Some(Some(registered.encode().into()))
     }
 
@@ -277,6 +276,61 @@ impl RegisteredServices {
     }
 }
 
+/// What these entries have for a host, without a revision.
+fn registry_host(host: NodeId, entries: &[&PlacedEntry], view: &View) -> RegistryHost {
+    let mut by_age: Vec<&EntryInstances> = entries.iter().map(|placed| &placed.entry).collect();
+    by_age.sort_by_key(|entry| entry.revision);
+    let mut registered = RegistryHost::default();
+    registered.outside_node = OutsideNode::of_copies(by_age.iter().filter_map(|entry| entry.outside_node.as_ref()));
+    let mut address = by_age.last().and_then(|newest| address_of_outside_node(newest, view));
+    for placed in entries {
+        for (target, service) in placed.services_on(host) {
+            let mut service = service.clone();
+            if let Some((copy, node)) = placed.entry.outside_node.as_ref().zip(registered.outside_node.as_ref()) {
+                lend_address(&mut service, copy, node);
+            }
+            registered.entries.push(service);
+            if let Target::Address(ip) = target
+                && host.is_outside()
+            {
+                address = Some(ScopedAddress::in_entry(*ip, &placed.entry, view));
+            }
+        }
+    }
+    registered.address = address.as_ref().map(|scoped| scoped.address);
+    registered.ship = address.and_then(|scoped| scoped.ship);
+    registered
+}
+
+/// Gives an instance without an address that of the node in its own entry, `copy`, unless it gets the same from its host.
+fn lend_address(service: &mut ServiceEntry, copy: &OutsideNode, node: &OutsideNode) {
+    if !service.address.is_empty() {
+        return;
+    }
+    if copy.address != node.address {
+        // The writer of another service must not redirect this one.
+        service.address.clone_from(&copy.address);
+    } else if node.address.parse::<IpAddr>().is_err() {
+        service.address.clone_from(&node.address);
+        service.extra.insert(OutsideNode::LENT_ADDRESS.to_owned(), true.into());
+    }
+}
+
+/// `None` if the entry has no such node, or that has a host name.
+fn address_of_outside_node(entry: &EntryInstances, view: &View) -> Option<ScopedAddress> {
+    let address = entry.outside_node.as_ref()?.address.parse().ok()?;
+    Some(ScopedAddress::in_entry(address, entry, view))
+}
+
+/// `None` if a host of the cluster has this name, and so the DNS name of the node.
+fn host_of_outside_node(node: &OutsideNode, entry: &EntryInstances, view: &View) -> Option<NodeId> {
+    if names::host_of_node(&node.name).is_some_and(|name| view.cluster_state.host_by_name(&name).is_some()) {
+        return None;
+    }
+    let ship = address_of_outside_node(entry, view).and_then(|address| address.ship).unwrap_or_default();
+    Some(outside_id(format!("node {ship}@{}", node.name.to_lowercase()).as_bytes()))
+}
+
 fn outside_id(address: &[u8]) -> NodeId {
     let digest = keys::hash(&[address]);
     NodeId::outside(digest.0.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
@@ -286,6 +340,7 @@ fn outside_id(address: &[u8]) -> NodeId {
 mod tests {
     use std::sync::Arc;
 
+    use hivemind_api::registry::OutsideService;
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
     use hivemind_core::wire::event::{Event, LeaveReason};
@@ -381,6 +436,30 @@ mod tests {
             assert!(matches!(&cluster.registered.problems()[..], [problem] if problem.contains("/srv/dm/x")), "{unusable}");
         }
         assert!(cluster.view.registered.is_empty());
+    }
+
+    #[test]
+    fn an_entry_with_an_outside_node_cannot_speak_for_other_services_or_for_a_host() {
+        let mut cluster = Cluster::new();
+        let entry = |node: &str, address: &str, service: &str| {
+            let outside = OutsideService::new(OutsideNode::new(node, address), Some(ServiceEntry::new(service, 80)));
+            let (path, entry) = outside.to_entry().unwrap();
+            (path.to_string(), String::from_utf8(entry.into_body(None).to_vec()).unwrap())
+        };
+        let addresses = |cluster: &Cluster| -> Vec<String> {
+            let instances = ServiceInstances::new(&cluster.view).served();
+            instances.iter().map(|one| format!("{} {}", one.service, one.address)).collect()
+        };
+        for (path, body) in [entry("ext", "192.0.2.8", "db"), entry("EXT", "192.0.2.9", "web")] {
+            cluster.write(&path, &body);
+        }
+        assert_eq!(cluster.view.registered.len(), 1);
+        assert_eq!(addresses(&cluster), ["db 192.0.2.8:80", "web 192.0.2.9:80"]);
+        cluster.write("srv/web/x", &entry("other", "192.0.2.7", "db").1);
+        let (path, body) = entry("web1", "192.0.2.7", "db");
+        cluster.write(&path, &body);
+        assert_eq!(addresses(&cluster).len(), 2);
+        assert_eq!(cluster.registered.problems().len(), 2);
     }
 
     #[test]

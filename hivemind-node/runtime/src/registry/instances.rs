@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use hivemind_api::registry::{Endpoint, Entry, EntryPath};
+use hivemind_api::registry::{Endpoint, Entry, EntryPath, OutsideService};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Record, Revision};
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_sections::catalog::{Registration, ServiceEntry, names};
+use hivemind_sections::catalog::{OutsideNode, Registration, ServiceEntry, names};
 use hivemind_sections::dns_names::parse_label;
 use hivemind_sections::limits::{MAX_TAGS_PER_SERVICE, invalid_address_reason};
 
@@ -29,6 +29,8 @@ pub(super) enum Target {
     Address(IpAddr),
     /// The DNS name of a machine outside the cluster.
     HostName(String),
+    /// The [node](EntryInstances::outside_node) of the entry.
+    OutsideNode,
 }
 
 impl Target {
@@ -36,7 +38,7 @@ impl Target {
         match self {
             Target::Origin(name) | Target::Member(name) => *name == host.name,
             Target::Address(address) => host.addresses.iter().any(|own| own.ip().to_canonical() == *address),
-            Target::HostName(_) => false,
+            Target::HostName(_) | Target::OutsideNode => false,
         }
     }
 }
@@ -61,6 +63,8 @@ pub(super) struct EntryInstances {
     /// The member on whose machine it was registered.
     pub(super) origin: Option<NodeName>,
     pub(super) owner: Option<EphemeralOwner>,
+    /// The machine outside the cluster that it names. It then has at most one instance.
+    pub(super) outside_node: Option<OutsideNode>,
 }
 
 impl EntryInstances {
@@ -79,6 +83,12 @@ impl EntryInstances {
         found.origin.clone_from(&member);
         found.is_bound = entry.is_bound();
         found.owner = EphemeralOwner::of(&entry);
+        let registration = Registration { entry: record.subject.to_string(), author: record.author.to_string() };
+        match OutsideService::from_entry(&path, &entry) {
+            Ok(None) => {}
+            Ok(Some(outside)) => return Some(found.with_outside_service(outside, registration)),
+            Err(reason) => return Some(EntryInstances { fault: Some(printable(&reason)), ..found }),
+        }
         if endpoints.is_empty() {
             found.fault = entry.check_fields(&path).err().map(|error| printable(&error.to_string()));
         }
@@ -94,7 +104,7 @@ impl EntryInstances {
                 Ok((target, mut service)) => {
                     service.tags.extend(names::dns_part(name));
                     add_options(&mut service, &entry);
-                    service.registration = Some(Registration { entry: record.subject.to_string(), author: record.author.to_string() });
+                    service.registration = Some(registration.clone());
                     found.instances.push((target, service));
                 }
                 Err(reason) => {
@@ -103,6 +113,15 @@ impl EntryInstances {
             }
         }
         Some(found)
+    }
+
+    fn with_outside_service(mut self, outside: OutsideService, registration: Registration) -> Self {
+        if let Some(mut service) = outside.service {
+            service.registration = Some(registration);
+            self.instances.push((Target::OutsideNode, service));
+        }
+        self.outside_node = Some(outside.node);
+        self
     }
 }
 

@@ -22,7 +22,7 @@ pub async fn own_instances(node: &NodeHandle, own: &MemberInfo, service: &str) -
     let is_own = |target: &Target| match target {
         Target::Origin(name) | Target::Member(name) => *name == own.name,
         Target::Address(ip) => own.addresses.iter().any(|address| address.ip().to_canonical() == *ip),
-        Target::HostName(_) => false,
+        Target::HostName(_) | Target::OutsideNode => false,
     };
     let mut found = Vec::new();
     let mut after = None;

@@ -18,6 +18,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
 use super::executor_task::{ExecutorTask, FromExecutor, QUEUE};
+use super::published_labels::publish_labels;
 use super::root_service;
 use crate::commands::Commands;
 use crate::driver::ToExecutor;
@@ -63,6 +64,7 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, 
         () = root_service::connect(socket, service_requests, reply_sender) => {}
         () = executors.route(node, requests, replies, methods_sender) => {}
         () = describe_host(node, name, role_labels, commands.clone(), methods) => {}
+        () = publish_labels(node, commands.clone()) => {}
         _ = node.stopped() => {}
     }
 }

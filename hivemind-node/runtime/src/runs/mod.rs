@@ -7,6 +7,7 @@ mod executor_task;
 mod http;
 pub mod input;
 mod output_store;
+mod published_labels;
 mod root_service;
 mod signing_key;
 

@@ -16,7 +16,7 @@ use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::{CheckState, HostServices, RegistryHost, ServiceEntry, is_default};
+use crate::catalog::{CheckState, HostServices, OutsideNode, RegistryHost, ServiceEntry, is_default};
 use crate::limits::{MAX_CHECK_OUTPUT, MAX_SERVICES_TEXT};
 use crate::released::{Instance, InstanceList, RegisteredHost, RegisteredService};
 use crate::{Section, SectionError, Service, ServiceSection};
@@ -44,6 +44,8 @@ struct PlainSection {
     check_kinds: Vec<String>,
     #[serde(skip_serializing_if = "is_default")]
     registry_drains: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "is_default")]
+    labels: Vec<String>,
     /// The instances about which the other fields cannot say all, by their positions in `services` and then `instances`.
     #[serde(skip_serializing_if = "is_default")]
     model: Vec<(usize, ServiceEntry)>,
@@ -61,6 +63,7 @@ impl PlainSection {
             checks,
             check_kinds,
             registry_drains: host.registry_drains.clone(),
+            labels: host.labels.clone(),
             model: Vec::new(),
         }
     }
@@ -83,6 +86,7 @@ impl PlainSection {
         let mut host = HostServices::from(list);
         host.entries.splice(..0, plain);
         host.registry_drains = self.registry_drains;
+        host.labels = self.labels;
         for (position, entry) in self.model {
             *host.entries.get_mut(position).ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? = entry;
         }
@@ -204,14 +208,16 @@ struct EncodedRegistryHost {
     model: Option<Vec<ServiceEntry>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ship: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    outside_node: Option<OutsideNode>,
 }
 
 impl RegistryHost {
     /// What the registry has for a host of the view.
     pub fn of(view: &View, node: NodeId) -> Option<Self> {
-        let EncodedRegistryHost { released, model, ship } = from_json(view.registered.get(&node)?).ok()?;
+        let EncodedRegistryHost { released, model, ship, outside_node } = from_json(view.registered.get(&node)?).ok()?;
         let entries = model.unwrap_or_else(|| released.services.into_iter().map(ServiceEntry::from).collect());
-        Some(RegistryHost { ship, ..RegistryHost::new(released.address, released.revision, entries) })
+        Some(RegistryHost { ship, outside_node, ..RegistryHost::new(released.address, released.revision, entries) })
     }
 
     /// Encodes the value for the view.
@@ -221,7 +227,8 @@ impl RegistryHost {
         let services: Vec<RegisteredService> = self.entries.iter().filter_map(convert).collect();
         let is_complete = services.iter().cloned().map(ServiceEntry::from).collect::<Vec<_>>() == self.entries;
         let released = RegisteredHost { address: self.address, revision: self.revision, services };
-        to_json(&EncodedRegistryHost { released, model: (!is_complete).then_some(self.entries), ship: self.ship })
+        let model = (!is_complete).then_some(self.entries);
+        to_json(&EncodedRegistryHost { released, model, ship: self.ship, outside_node: self.outside_node })
     }
 }
 

@@ -74,6 +74,8 @@ pub struct ChangeRequest {
     pub in_registry: Vec<ServiceEntry>,
     /// Whether the cluster lacks the feature `services-2`. The host then refuses what 0.1.1 cannot read.
     pub needs_released_format: bool,
+    /// New [labels](HostServices::labels) of the host. The node sends these from its settings, so the host does not store them.
+    pub labels: Option<Vec<String>>,
 }
 
 impl ChangeRequest {

@@ -12,7 +12,7 @@ use hivemind_types::wire::member_info::MemberInfo;
 use super::entry::ServiceEntry;
 use super::host_services::HostServices;
 use super::placement::{Placement, Viewpoint, is_absent};
-use super::registry_host::RegistryHost;
+use super::registry_host::{OutsideNode, RegistryHost};
 use crate::{Health, HealthStatus, HostSection, Section as _, SectionError, Service, WhenAllFail};
 
 /// How suitable an instance of a service is. Clients get the most suitable ones that exist, and no others.
@@ -70,6 +70,8 @@ pub struct CatalogHost {
     pub services: HostServices,
     /// Why the services that it publishes are missing, if they are not valid.
     pub error: Option<SectionError>,
+    /// Its name and metadata, if it is outside the cluster and has these.
+    pub outside_node: Option<OutsideNode>,
     is_outside: bool,
 }
 
@@ -103,6 +105,7 @@ impl CatalogHost {
             readiness: Some(Readiness::Ready),
             services,
             error: None,
+            outside_node: None,
             is_outside: false,
         }
     }
@@ -191,11 +194,17 @@ impl CatalogHost {
             // The host is down, or has just left.
             None => return None,
         };
-        Some(CatalogHost { is_outside: true, placement, ..Self::new(name, Vec::from_iter(address), HostServices::default()) })
+        let outside_node = registered.outside_node.clone();
+        let host_checks = outside_node.as_ref().map(|node| node.checks.clone()).unwrap_or_default();
+        let services = HostServices { host_checks, ..HostServices::default() };
+        Some(CatalogHost { is_outside: true, placement, outside_node, ..Self::new(name, Vec::from_iter(address), services) })
     }
 
-    /// The name in lists. A host outside the cluster has its address there, and its ship: `192.168.1.9@aurora`.
+    /// The name in lists. A host outside the cluster without a name has its address there, and its ship: `192.168.1.9@aurora`.
     pub fn shown_name(&self) -> String {
+        if let Some(node) = &self.outside_node {
+            return node.name.clone();
+        }
         match (self.addresses.first(), self.services.entries.first()) {
             (Some(address), _) if self.is_outside => match &self.placement.site {
                 Some(ship) => format!("{address}@{ship}"),

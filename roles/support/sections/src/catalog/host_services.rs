@@ -23,6 +23,9 @@ pub struct HostServices {
     /// The drained instances that only the registry has, by the text of their [key](ServiceKey), with the reason.
     #[serde(skip_serializing_if = "is_default")]
     pub registry_drains: BTreeMap<String, String>,
+    /// The labels in the settings of the host: `edge`, `rack=a7`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub labels: Vec<String>,
 }
 
 impl HostServices {
@@ -31,6 +34,12 @@ impl HostServices {
         // The sort is stable, so the first ones keep the order of their files.
         entries.sort_by_cached_key(|entry| (!entry.is_service()).then(|| entry.key().to_string()));
         HostServices { entries, ..HostServices::default() }
+    }
+
+    /// The labels as names and values. A label without `=` has an empty value. Of several with one name, the last one counts.
+    pub fn label_values(&self) -> BTreeMap<String, String> {
+        let pairs = self.labels.iter().map(|label| label.split_once('=').unwrap_or((label, "")));
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
     /// All checks with their ids.

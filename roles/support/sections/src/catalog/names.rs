@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::ids::NodeName;
+
 use crate::dns_names::{DnsNameError, MAX_SERVICE_LABEL, parse_absolute, parse_label};
 
 /// The name of a service in lists, proxies and grants: lower case, with a hyphen for each character that is not a letter or digit.
@@ -49,6 +51,17 @@ pub fn plain_label(text: &str) -> Option<String> {
 pub fn dns_part(text: &str) -> Option<String> {
     let is_valid = !text.ends_with('.') && parse_absolute(text).is_ok();
     is_valid.then(|| text.to_ascii_lowercase())
+}
+
+/// The name of a host for the name of a node in Consul, with a hyphen for each dot and underscore: `db1-example-org`.
+pub fn host_of_node(node: &str) -> Option<NodeName> {
+    parse_label(&node.replace(['_', '.'], "-"), NodeName::MAX_LEN).ok()
+}
+
+/// The hosts that the name of a node in Consul can mean, the best one first: `db1-example-org` and `db1` for `db1.example.org`.
+pub fn hosts_of_node(node: &str) -> impl Iterator<Item = NodeName> + use<> {
+    let short = node.split_once('.').and_then(|(first, _)| host_of_node(first));
+    host_of_node(node).into_iter().chain(short)
 }
 
 /// The DNS names of an instance, relative to `service.<zone>`.

@@ -17,6 +17,8 @@ pub struct RegistryHost {
     pub address: Option<IpAddr>,
     /// The site behind NAT in which `address` is a private one.
     pub ship: Option<String>,
+    /// The name, metadata and checks of a host outside the cluster, if its entries have them.
+    pub outside_node: Option<OutsideNode>,
     /// The revision of the last change.
     pub revision: u64,
     /// The instances on the host.
@@ -26,7 +28,7 @@ pub struct RegistryHost {
 impl RegistryHost {
     /// The value with these fields.
     pub fn new(address: Option<IpAddr>, revision: u64, entries: Vec<ServiceEntry>) -> Self {
-        RegistryHost { address, ship: None, revision, entries }
+        RegistryHost { address, ship: None, outside_node: None, revision, entries }
     }
 }
 
@@ -54,8 +56,23 @@ pub struct OutsideNode {
 }
 
 impl OutsideNode {
+    /// The key in [`ServiceEntry::extra`] of an instance that has no address of its own, and got the host name of its node.
+    pub const LENT_ADDRESS: &str = "HasNodeAddress";
+
     /// A node without metadata and checks.
     pub fn new(name: &str, address: &str) -> Self {
         OutsideNode { name: name.to_owned(), address: address.to_owned(), ..OutsideNode::default() }
+    }
+
+    /// One node from its copies in several entries, the oldest one first. The newest one counts, but of each check the worst result.
+    pub fn of_copies<'a>(copies: impl DoubleEndedIterator<Item = &'a OutsideNode>) -> Option<Self> {
+        let mut newest_first = copies.rev();
+        let mut node = newest_first.next()?.clone();
+        for (id, check) in newest_first.flat_map(|copy| &copy.checks) {
+            if node.checks.get(id).is_none_or(|known| (known.health.status as u8) < (check.health.status as u8)) {
+                node.checks.insert(id.clone(), check.clone());
+            }
+        }
+        Some(node)
     }
 }

@@ -1,0 +1,37 @@
+//! Passes the labels of this host to the role that publishes its services, so that all readers of services know them.
+
+use hivemind_sections::catalog::{ChangeRequest, HostServices};
+use hivemind_sections::{Section as _, ServiceRegistry};
+use tokio::sync::watch;
+
+use crate::commands::Commands;
+use crate::handle::NodeHandle;
+
+/// Never returns. The role forgets the labels if it starts again, so this looks at each new version of the config.
+pub(super) async fn publish_labels(node: &NodeHandle, mut commands: watch::Receiver<Commands>) {
+    let mut has_sent_any = false;
+    loop {
+        let labels = commands.borrow_and_update().labels.clone();
+        let seq = node.status().machine.own_seq;
+        has_sent_any |= !labels.is_empty();
+        if has_sent_any
+            && let Some(registry) = node.role_handle::<ServiceRegistry>()
+            && published_labels(node).await != labels
+        {
+            let mut request = ChangeRequest::default();
+            request.labels = Some(labels);
+            // The role reports it as a problem if it cannot publish.
+            drop(registry.change(request).await);
+        }
+        tokio::select! {
+            Ok(()) = commands.changed() => {}
+            Some(_) = node.wait_for_status(|status| status.machine.own_seq != seq), if has_sent_any => {}
+            else => std::future::pending::<()>().await,
+        }
+    }
+}
+
+async fn published_labels(node: &NodeHandle) -> Vec<String> {
+    let section = node.query(|machine| machine.own_section(&HostServices::kind())).await.ok().flatten();
+    section.and_then(|body| HostServices::decode(&body).ok()).unwrap_or_default().labels
+}
