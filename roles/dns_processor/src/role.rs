@@ -11,6 +11,7 @@ use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::host_selector::DNS_ZONE_LABEL;
+use imbl::OrdSet;
 
 use crate::zone::{HostContext, LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
 
@@ -73,15 +74,18 @@ impl Role for DnsProcessor {
 
     fn update(&self, view: &View, changed: &ViewChanges, last: &Zone) -> Zone {
         let mut edit = last.edit();
+        let lists_voters = last.settings().consul_zones().next().is_some();
+        let voters: OrdSet<NodeId> = view.cluster_state.voters().filter(|_| lists_voters).collect();
         if Viewpoint::may_have_moved(view, changed) {
             // Update the last zone instead of replacing it: it has the last valid sections of hosts with invalid ones.
             let removed: Vec<_> = last.members().filter(|node| !is_present(view, *node)).collect();
             let mut nodes: Vec<_> = view.cluster_state.members().keys().copied().collect();
             nodes.extend(view.registered.keys().filter(|node| node.is_outside()));
             nodes.extend(removed);
-            set_members(&mut edit, view, nodes.into_iter());
+            set_members(&mut edit, view, &voters, nodes.into_iter());
         } else {
-            set_members(&mut edit, view, changed.nodes());
+            let with_other_vote = voters.clone().symmetric_difference(last.voters().clone());
+            set_members(&mut edit, view, &voters, changed.nodes().chain(with_other_vote));
         }
         edit.set_index(view.cluster_state.position().index.0);
         edit.set_complete(!view.condition.incomplete);
@@ -99,29 +103,31 @@ fn is_present(view: &View, node: NodeId) -> bool {
 }
 
 /// Updates current members first and removed ones last, so that a host that joined again inherits its last valid sections.
-fn set_members(edit: &mut ZoneEdit, view: &View, nodes: impl Iterator<Item = NodeId>) {
+fn set_members(edit: &mut ZoneEdit, view: &View, voters: &OrdSet<NodeId>, nodes: impl Iterator<Item = NodeId>) {
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
+        let voter = view.member(node).filter(|_| voters.contains(&node)).and_then(|member| member.addresses.first().copied());
         match RegistryHost::of(view, node).and_then(|registered| registered_host_of(view, node, registered)) {
-            Some((host, context)) => edit.set_host_with(node, Some(host), context),
+            Some((host, context)) => edit.set_host_with(node, Some(host), HostContext { voter, ..context }),
             None => {
                 let placement = view.member(node).map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
-                edit.set_host_with(node, host_of(view, node), HostContext { placement, registered: Vec::new() });
+                // A voter is an instance of the service `consul`, even if it publishes nothing.
+                let host = host_of(view, node).filter(|_| voter.is_some() || view.configs.contains_key(&node));
+                edit.set_host_with(node, host, HostContext { placement, voter, ..HostContext::default() });
             }
         }
         edit.set_server(node, server_of(view, node));
     }
 }
 
-/// What the zone needs to know about a host. `None` if nothing is known about it.
+/// What the zone needs to know about a host. `None` if it is not a member.
 fn host_of(view: &View, node: NodeId) -> Option<PublishedHost> {
     let member = view.cluster_state.member(node)?;
-    let config = &view.configs.get(&node)?.config;
     let readiness = Readiness::of_host(view.availability(node));
     Some(PublishedHost {
         name: member.name.clone(),
         joined: member.first_joined.0,
-        seq: config.seq,
+        seq: view.configs.get(&node).map_or(Seq(0), |signed| signed.config.seq),
         sections: published_sections(view, node, readiness),
         readiness: readiness.unwrap_or(Readiness::Down),
     })
@@ -154,7 +160,7 @@ fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Op
         sections,
         readiness: host.readiness.unwrap_or(Readiness::Down),
     };
-    Some((published, HostContext { placement: host.placement, registered: services }))
+    Some((published, HostContext { placement: host.placement, registered: services, outside_node: host.outside_node, voter: None }))
 }
 
 /// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,

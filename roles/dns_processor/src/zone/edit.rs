@@ -31,6 +31,10 @@ impl ZoneEdit {
     /// Like [`set_host`](Self::set_host), with the site and the registered services of the host.
     pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, context: HostContext) {
         let old = self.zone.hosts.get(&node).cloned();
+        match context.voter {
+            Some(_) => self.zone.voters.insert(node),
+            None => self.zone.voters.remove(&node),
+        };
         let (new, rejected) = match published {
             Some(published) => {
                 let restored = self.zone.restored_hosts.remove(&published.name);

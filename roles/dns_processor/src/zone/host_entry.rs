@@ -5,8 +5,9 @@ use hivemind_sections::catalog::{CatalogHost, Distance, HostServices};
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
+use super::consul_names::with_rules_of_consul;
 use super::input::{HostContext, PublishedHost};
-use super::member_records::{self, NameRecords};
+use super::member_records::{self, NameRecords, outside_node_records};
 use super::rejected_data::{RejectReason, RejectedData};
 use super::service_records::service_records;
 use super::settings::ZoneSettings;
@@ -52,6 +53,9 @@ impl HostEntry {
         let (service, services) = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, Ok).unzip();
         let mut services: HostServices = services.unwrap_or_default();
         services.add_from_registry(context.registered);
+        if let Some(node) = &context.outside_node {
+            services.host_checks.clone_from(&node.checks);
+        }
         let mut catalog = CatalogHost::new(published.name.clone(), addresses, services);
         catalog.placement = context.placement;
         let needs_address = catalog.lacks_address();
@@ -61,8 +65,21 @@ impl HostEntry {
         let (dns, dns_records) = dns.unzip();
         // No entries overwrite each other: each section has its own source.
         let mut all = service_records(settings, &dns_name, &catalog);
-        all.extend(host_records.into_iter().flatten());
-        member_records::add_mirrors(settings, &mut all);
+        let host_records = host_records.unwrap_or_default();
+        if settings.consul_zones().next().is_some() {
+            let mut for_consul = service_records(settings, &dns_name, &with_rules_of_consul(&catalog, published.readiness, context.voter));
+            for_consul.extend(host_records.clone());
+            for_consul.extend(context.outside_node.iter().flat_map(|node| outside_node_records(settings, node)));
+            let copies = member_records::mirrored(settings, &for_consul);
+            if settings.consul_zones().any(|(zone, _)| zone == settings.cluster()) {
+                all = for_consul;
+            }
+            all.extend(copies);
+        }
+        all.extend(host_records);
+        // A name with dots could be below that of a host, where only that host may publish.
+        let short_node = context.outside_node.iter().filter(|node| !node.name.contains('.'));
+        all.extend(short_node.flat_map(|node| outside_node_records(settings, node)));
         all.extend(dns_records.into_iter().flatten());
         member_records::remove_unserved(&catalog.placement, &mut all);
         let PublishedHost { name, joined, seq, readiness, sections: _ } = published;

@@ -1,10 +1,10 @@
 //! What the zone is computed from: the hosts and the name servers of the cluster.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
-use hivemind_sections::catalog::{Placement, Readiness, ServiceEntry};
+use hivemind_sections::catalog::{OutsideNode, Placement, Readiness, ServiceEntry};
 use hivemind_types::ids::{NodeName, SectionKind, Seq};
 
 /// A member that publishes a config.
@@ -28,6 +28,10 @@ pub(crate) struct HostContext {
     pub(crate) placement: Placement,
     /// The services that programs have registered for it.
     pub(crate) registered: Vec<ServiceEntry>,
+    /// Its name and checks, if it is outside the cluster and has these.
+    pub(crate) outside_node: Option<OutsideNode>,
+    /// Its address for peers, if it is a voter, and a zone of Consul lists these.
+    pub(crate) voter: Option<SocketAddr>,
 }
 
 /// A member that is a DNS server. It gets the name `<name>.ns.<cluster zone>` and an NS record in every zone.

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_sections::catalog::Placement;
+use hivemind_sections::catalog::{OutsideNode, Placement, names};
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, dns_names};
 use hivemind_types::ids::{NodeId, NodeName};
 
@@ -104,6 +104,19 @@ pub(crate) fn host_records(settings: &ZoneSettings, name: &DnsName, section: &Ho
     records
 }
 
+/// The address of a named node outside the cluster, at `<name>.node.<cluster zone>`. Empty if DNS cannot have its name.
+pub(super) fn outside_node_records(settings: &ZoneSettings, node: &OutsideNode) -> RecordsByName {
+    let name = names::dns_part(&node.name).and_then(|name| {
+        let path: Vec<&str> = ["node"].into_iter().chain(name.rsplit('.')).collect();
+        name_below(settings, &path).ok()
+    });
+    let record = match node.address.parse() {
+        Ok(address) => Some(address_record(settings.ttl, address)),
+        Err(_) => DnsName::parse(&node.address).ok().map(|target| Record::new(Rtype::CNAME, settings.ttl, target.wire())),
+    };
+    name.zip(record).map(|(name, record)| ((name.key(), RecordSource::Host), vec![record])).into_iter().collect()
+}
+
 /// Removes the addresses of a host that the clients of this server must not get, and their reverse names.
 pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName) {
     if !placement.is_on_other_ship && !placement.is_out_of_reach {
@@ -124,8 +137,8 @@ fn address_in(record: &Record) -> Option<IpAddr> {
     }
 }
 
-/// Copies the names of the cluster's zone to its [mirrors](ZoneSettings::mirrors). The targets of SRV records are in the mirror too.
-pub(crate) fn add_mirrors(settings: &ZoneSettings, records: &mut RecordsByName) {
+/// Copies of the names of the cluster's zone in its [mirrors](ZoneSettings::mirrors). The targets of SRV records are in the mirror too.
+pub(crate) fn mirrored(settings: &ZoneSettings, records: &RecordsByName) -> RecordsByName {
     let mut copies = RecordsByName::new();
     for (zone, apex) in settings.mirrors() {
         let moved = |record: &Record| match record.data.strip_suffix(settings.cluster().wire()).filter(|_| record.rtype == Rtype::SRV) {
@@ -141,7 +154,7 @@ pub(crate) fn add_mirrors(settings: &ZoneSettings, records: &mut RecordsByName) 
                 .filter_map(|((key, source), own)| Some(((key.moved(&cluster, apex)?, *source), own.iter().map(moved).collect()))),
         );
     }
-    records.extend(copies);
+    copies
 }
 
 /// The records in the `dns` section of a host.

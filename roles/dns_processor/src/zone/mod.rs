@@ -3,6 +3,7 @@
 //! A [`Zone`] is an immutable value. An [edit](Zone::edit) creates the next one, which shares all unchanged data, so that
 //! its cost depends on the size of the change. The result does not depend on the order in which configs arrive.
 
+mod consul_names;
 mod contributions;
 mod edit;
 mod host_entry;
@@ -21,7 +22,7 @@ use std::sync::Arc;
 
 use hivemind_sections::{DnsSection, HostSection, Section, ServiceSection};
 use hivemind_types::ids::{NodeId, NodeName, SectionKind};
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 
 use crate::dns_name::{DnsName, NameKey};
 use host_entry::HostEntry;
@@ -51,6 +52,8 @@ pub struct Zone {
     /// Last valid sections from before a restart, of hosts whose config has not arrived yet.
     restored_hosts: OrdMap<NodeName, Arc<HostEntry>>,
     servers: OrdMap<NodeId, Arc<NameServer>>,
+    /// The hosts that a zone of Consul lists as voters.
+    voters: OrdSet<NodeId>,
     names: OrdMap<NameKey, Arc<NameEntry>>,
     /// The invalid sections, by host and kind.
     rejected_sections: OrdMap<(NodeId, SectionKind), RejectedData>,
@@ -76,6 +79,7 @@ impl Zone {
             node_by_name: OrdMap::new(),
             restored_hosts: OrdMap::new(),
             servers: OrdMap::new(),
+            voters: OrdSet::new(),
             names: OrdMap::new(),
             rejected_sections: OrdMap::new(),
             conflicts: OrdMap::new(),
@@ -171,6 +175,11 @@ impl Zone {
         self.hosts.keys().chain(self.servers.keys()).copied()
     }
 
+    /// The hosts that a zone of Consul lists as voters.
+    pub(crate) fn voters(&self) -> &OrdSet<NodeId> {
+        &self.voters
+    }
+
     /// The number of hosts whose data it has.
     #[cfg(feature = "io")]
     pub(crate) fn host_count(&self) -> usize {
@@ -195,14 +204,25 @@ impl Zone {
         if let Some(entry) = self.names.get(key) {
             return Some(entry);
         }
-        let service = self.settings.service_key_of_near(key)?;
-        self.names.get(service.as_slice()).map(|entry| entry.near())
+        if let Some(service) = self.settings.service_key_of_near(key) {
+            return self.names.get(service.as_slice()).map(|entry| entry.near());
+        }
+        let (apex, relative) = self.settings.split_in_consul_zone(key)?;
+        let entry_at = |key: Vec<u8>| self.names.get(key.as_slice()).map(|entry| &**entry);
+        match consul_names::service_key_of_short_name(apex, relative) {
+            Some(service) => entry_at(service),
+            None => consul_names::host_keys_of_node(apex, relative).into_iter().filter_map(entry_at).find(|entry| entry.is_member()),
+        }
     }
 
     /// Whether there are names below this one. Then the name exists, even without records (RFC 8020).
     pub(crate) fn has_below(&self, key: &[u8]) -> bool {
         let has_below = |key: &[u8]| self.names.get_next(key).is_some_and(|(next, _)| next.as_slice().starts_with(key));
-        has_below(key) || self.settings.service_key_of_near(key).is_some_and(|service| has_below(&service))
+        let of_short_name = || {
+            let (apex, relative) = self.settings.split_in_consul_zone(key)?;
+            consul_names::service_key_of_short_name(apex, relative)
+        };
+        has_below(key) || self.settings.service_key_of_near(key).or_else(of_short_name).is_some_and(|service| has_below(&service))
     }
 }
 

@@ -54,8 +54,10 @@ impl NameEntry {
         let owners: BTreeSet<NodeId> = hosts.map(|host| host.node).collect();
         let has_conflict =
             |other: &&Contribution| exclusive_cname(other) != cname || !(owners.is_empty() || owners.contains(&other.contributor.node));
+        // An instance meets a host only at the name of their common address, where both have the same record.
+        let losers = self.contributions.iter().filter(has_conflict).filter(|other| !other.is_instance());
         let conflicts = match self.contributions.has_cname() || !owners.is_empty() {
-            true => self.contributions.iter().filter(has_conflict).map(|other| (other.contributor.node, winner)).collect(),
+            true => losers.map(|other| (other.contributor.node, winner)).collect(),
             false => Box::default(),
         };
         let best = self.contributions.best_readiness();
@@ -110,6 +112,13 @@ impl NameEntry {
     /// Whether this is the name of a service. Then each record belongs to one of its instances.
     pub(crate) fn is_service(&self) -> bool {
         self.is_service
+    }
+
+    /// Whether this is the name of a member of the cluster.
+    pub(crate) fn is_member(&self) -> bool {
+        self.contributions
+            .first()
+            .is_some_and(|first| first.contributor.source == RecordSource::Host && !first.contributor.node.is_outside())
     }
 
     /// All record sets, sorted by type.

@@ -111,9 +111,18 @@ impl ZoneSettings {
 
     /// The further zones that have the names of nodes and services: `consul.`, and those below it, such as `dc1.consul.`.
     pub(crate) fn mirrors(&self) -> impl Iterator<Item = &(DnsName, NameKey)> {
-        self.zones.iter().filter(|(zone, key)| {
-            key.as_slice().starts_with(b"\x06consul") && *zone != self.cluster && zone.wire().len() <= MAX_CLUSTER_ZONE
-        })
+        self.consul_zones().filter(|(zone, _)| *zone != self.cluster)
+    }
+
+    /// The [mirrors](Self::mirrors), and the cluster's zone if that has such a name.
+    pub(crate) fn consul_zones(&self) -> impl Iterator<Item = &(DnsName, NameKey)> {
+        self.zones.iter().filter(|(zone, key)| key.as_slice().starts_with(b"\x06consul") && zone.wire().len() <= MAX_CLUSTER_ZONE)
+    }
+
+    /// Splits the key of a name into that of its zone and the rest. `None` if that is not a zone of Consul.
+    pub(crate) fn split_in_consul_zone<'k>(&self, key: &'k [u8]) -> Option<(&'k [u8], &'k [u8])> {
+        let (_, apex) = self.consul_zones().find(|(_, apex)| key.starts_with(apex.as_slice()))?;
+        Some(key.split_at(apex.as_slice().len()))
     }
 
     /// For a name at or below `near`, the key of the same name below `service`. A zone that is itself called `near` has no such names.
