@@ -9,7 +9,7 @@ use hivemind_types::role::{Apply, InstalledRole, Role as _, RoleDescriptor, Role
 use hivemind_types::wire::region::RegionName;
 use tokio::sync::watch;
 
-use crate::api::Api;
+use crate::api::{Api, ApiSettings};
 use crate::directory::{ConsulApi, Directory};
 
 /// The port at which tools look for Consul.
@@ -30,23 +30,38 @@ fn settings() -> Vec<Setting> {
         ),
         Setting::new("datacenter", DEFAULT_DATACENTER, "The name under which tools know this cluster."),
         Setting::new("region", RegionName::GLOBAL, "The region that has the keys, sessions and locks of this API."),
+        Setting::new(
+            "ignore_unknown_tokens",
+            false,
+            "Whether a request with a token that is not a credential counts as anonymous, as in a Consul without ACLs. Otherwise it gets status 403.",
+        ),
     ]
 }
 
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let listen = settings.get("listen", |value| value.addresses(DEFAULT_PORT))?;
     let region = settings.get("region", |value| RegionName::new(value.text("\"global\"")?).map_err(|error| error.to_string()))?;
-    Ok(install(listen, settings.get("datacenter", |value| value.text("\"dc1\""))?, region.as_str()))
+    Ok(install(ApiSettings {
+        listen,
+        datacenter: settings.get("datacenter", |value| value.text("\"dc1\""))?.to_owned(),
+        region: region.as_str().to_owned(),
+        ignores_unknown_tokens: settings.get("ignore_unknown_tokens", |value| value.boolean())?,
+    }))
 }
 
 /// The role at one address.
 pub fn role_at(listen: SocketAddr) -> InstalledRole {
-    install(vec![listen], DEFAULT_DATACENTER, RegionName::GLOBAL)
+    install(ApiSettings {
+        listen: vec![listen],
+        datacenter: DEFAULT_DATACENTER.to_owned(),
+        region: RegionName::GLOBAL.to_owned(),
+        ignores_unknown_tokens: false,
+    })
 }
 
-fn install(listen: Vec<SocketAddr>, datacenter: &str, region: &str) -> InstalledRole {
+fn install(settings: ApiSettings) -> InstalledRole {
     let directory = watch::Sender::default();
-    let api: Box<dyn RoleApi> = Box::new(Api::new(listen, datacenter, region, directory.subscribe()));
+    let api: Box<dyn RoleApi> = Box::new(Api::new(settings, directory.subscribe()));
     (ConsulApi, DirectoryFeed { directory, api: Arc::new(api) }).into()
 }
 

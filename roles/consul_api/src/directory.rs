@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use hivemind_sections::catalog::{CatalogHost, CatalogInstance, CheckState, HostServices, ServiceEntry, Viewpoint, is_absent};
+use hivemind_sections::catalog::{CatalogHost, CatalogInstance, CheckState, HostServices, OutsideNode, ServiceEntry, Viewpoint, is_absent};
 use hivemind_sections::{Health, HealthStatus, HostSection, Section as _};
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::role::{Role, RoleSpec};
@@ -17,6 +17,9 @@ pub(crate) const HOST_CHECK: &str = "serfHealth";
 /// The check that a drained host has.
 pub(crate) const DRAIN_CHECK: &str = "_node_maintenance";
 
+/// The kind of the checks that stand for drains.
+pub(crate) const MAINTENANCE_KIND: &str = "maintenance";
+
 /// The service that stands for the voters.
 pub(crate) const VOTER_SERVICE: &str = "consul";
 
@@ -24,7 +27,7 @@ pub(crate) const VOTER_SERVICE: &str = "consul";
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ConsulApi;
 
-/// Hosts in the order of their names.
+/// Hosts by their names in lower case.
 pub(crate) type Hosts = OrdMap<(String, NodeId), Arc<Host>>;
 
 /// All hosts with their services. Cheap to clone; an update reads only the hosts that have changed.
@@ -45,6 +48,10 @@ pub(crate) struct Host {
     /// The start of its public key. `None` for a host outside the cluster.
     pub(crate) id: Option<[u8; 16]>,
     pub(crate) address: Option<IpAddr>,
+    /// The labels of a member, or the metadata of an outside node.
+    pub(crate) meta: BTreeMap<String, String>,
+    /// What the registry says about a named host outside the cluster, without its checks.
+    pub(crate) outside_node: Option<OutsideNode>,
     /// The instances by their ids, without their checks.
     pub(crate) instances: BTreeMap<String, Arc<ServiceEntry>>,
     /// All checks, by their ids.
@@ -57,7 +64,7 @@ fn check(name: &str, instance: &str, health: Health) -> CheckState {
 
 fn maintenance(name: &str, instance: &str, reason: &str) -> CheckState {
     let failing = Health { status: HealthStatus::Failing, output: String::new() };
-    CheckState { notes: reason.to_owned(), kind: "maintenance".to_owned(), ..check(name, instance, failing) }
+    CheckState { notes: reason.to_owned(), kind: MAINTENANCE_KIND.to_owned(), ..check(name, instance, failing) }
 }
 
 impl Host {
@@ -74,9 +81,15 @@ impl Host {
             name: member.map(|member| member.name.to_string()).or_else(|| catalog.map(CatalogHost::shown_name))?,
             id: member.and_then(|member| member.key.0.first_chunk().copied()),
             address: catalog.and_then(|host| host.usable_addresses().first().copied()).or(peer.map(SocketAddr::ip)),
+            meta: catalog.map(|host| host.services.label_values()).unwrap_or_default(),
+            outside_node: catalog.and_then(|host| host.outside_node.clone()),
             instances: BTreeMap::new(),
             checks: catalog.map(|host| host.services.host_checks.clone()).unwrap_or_default(),
         };
+        if let Some(node) = &mut host.outside_node {
+            host.meta.clone_from(&node.meta);
+            node.checks.clear();
+        }
         for instance in catalog.into_iter().flat_map(CatalogHost::instances).filter(|instance| !instance.is_withheld()) {
             host.add(instance);
         }
@@ -88,8 +101,11 @@ impl Host {
             let voter = Arc::new(ServiceEntry::new(VOTER_SERVICE, peer.port()));
             host.instances.entry(VOTER_SERVICE.to_owned()).or_insert(voter);
         }
-        // The services of a host go on while its daemon restarts.
-        let (status, output) = match view.cluster_state.restarting_until(node).is_some() || is_up(view, node) {
+        // Nothing probes a machine outside the cluster, so no check may say that it is alive.
+        if node.is_outside() {
+            return Some(host);
+        }
+        let (status, output) = match is_up(view, node) {
             true => (HealthStatus::Passing, "Agent alive and reachable"),
             false => (HealthStatus::Failing, "Agent not live or unreachable"),
         };
@@ -123,11 +139,34 @@ impl Host {
     }
 }
 
+/// Whether the daemon of a host runs. While it restarts, nothing checks its services, and the whole machine may be off.
 pub(crate) fn is_up(view: &View, node: NodeId) -> bool {
-    view.is_reachable(node) && !view.has_failed(node) && !is_absent(view, node)
+    // Only the voters can end an announced restart, but this node knows that it is back.
+    let is_restarting = node != view.node && view.is_restarting(node);
+    !is_restarting && view.is_reachable(node) && !view.has_failed(node) && !is_absent(view, node)
 }
 
 impl Directory {
+    /// The hosts with this name, or else the member that it [stands for](hivemind_sections::catalog::names::hosts_of_node).
+    #[cfg(feature = "io")]
+    pub(crate) fn hosts_named(&self, name: &str) -> Hosts {
+        let named = |name: &str| {
+            let from_name = self.hosts.range((name.to_owned(), NodeId::NONE)..);
+            Vec::from_iter(from_name.take_while(|((found, _), _)| found == name).map(|(key, host)| (key.clone(), Arc::clone(host))))
+        };
+        let mut hosts = named(&name.to_lowercase());
+        if hosts.is_empty() {
+            let candidates = hivemind_sections::catalog::names::hosts_of_node(name).flat_map(|name| named(name.as_str()));
+            hosts.extend(candidates.filter(|((_, node), _)| !node.is_outside()).take(1));
+        }
+        hosts.into_iter().collect()
+    }
+
+    #[cfg(feature = "io")]
+    pub(crate) fn host(&self, node: NodeId) -> Option<&Arc<Host>> {
+        self.by_id.get(&node)
+    }
+
     fn update_host(&mut self, view: &View, node: NodeId) {
         let catalog = CatalogHost::last_known(view, node).or_else(|| CatalogHost::of(view, node));
         let host = Host::new(view, node, catalog.as_ref()).map(Arc::new);
@@ -135,7 +174,7 @@ impl Directory {
             return;
         }
         if let Some(former) = self.by_id.remove(&node) {
-            let key = (former.name.clone(), node);
+            let key = (former.name.to_lowercase(), node);
             self.hosts.remove(&key);
             for name in former.service_names() {
                 let rest = self.services.remove(&name).map(|hosts| hosts.without(&key));
@@ -143,10 +182,11 @@ impl Directory {
             }
         }
         let Some(host) = host else { return };
+        let key = (host.name.to_lowercase(), node);
         for name in host.service_names() {
-            self.services.entry(name).or_default().insert((host.name.clone(), node), Arc::clone(&host));
+            self.services.entry(name).or_default().insert(key.clone(), Arc::clone(&host));
         }
-        self.hosts.insert((host.name.clone(), node), Arc::clone(&host));
+        self.hosts.insert(key, Arc::clone(&host));
         self.by_id.insert(node, host);
     }
 

@@ -1,6 +1,7 @@
 //! The role `consul_api`: the part of Consul's HTTP API that tools use. `docs/reference/consul.md` describes it.
 //!
 //! It keeps no data. Keys and sessions are those of one region, and registered services are instances of the role `host`.
+//! Services outside the cluster are entries of the registry.
 //! `directory.rs` is the pure half, which converts the view. `api/` answers the requests that the HTTP server of the node passes on.
 
 #[cfg(feature = "io")]

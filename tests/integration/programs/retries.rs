@@ -13,16 +13,23 @@ use serde_json::{Value, json};
 
 use crate::damaged_copies::three_voters;
 
+const OUTSIDE_SERVICE: &str = r#"{"Node":"ext","Address":"192.0.2.1","Service":{"Service":"db","Port":80}}"#;
+
 #[tokio::test]
 async fn each_repeated_write_of_consul_has_one_effect_and_its_first_answer() {
     let host = Host::new();
     let at = SocketAddr::from(([127, 0, 0, 1], free_port()));
     host.init_with(&["--roles", "host,consul_api", "--set", &format!("consul_api.listen={at}")]).success();
     let _daemon = host.start_daemon();
-    let secret = host.hivemind(&["credential", "create", "shop", "--grant", "write global/kv"]).success();
+    let secret =
+        host.hivemind(&["credential", "create", "shop", "--grant", "write global/kv", "--grant", "write global/registry"]).success();
     let token = ("X-Consul-Token", secret.trim());
     let plain = async |method, path, body| send_request(at, method, path, &[token], body).await;
-    let state = async || [plain("GET", "/v1/kv/?recurse", "").await.body, plain("GET", "/v1/session/list", "").await.body];
+    let state = async || {
+        let registry = host.hivemind(&["kv", "--table", "registry", "export"]).success();
+        [plain("GET", "/v1/kv/?recurse", "").await.body, plain("GET", "/v1/session/list", "").await.body, registry]
+    };
+    assert_eq!(plain("PUT", "/v1/catalog/register", OUTSIDE_SERVICE).await.status, 200);
 
     for route in hivemind_consul_api::routes().iter().filter(|route| route.method() != "GET") {
         let (query, body) = match (route.method(), route.path()) {
@@ -30,6 +37,8 @@ async fn each_repeated_write_of_consul_has_one_effect_and_its_first_answer() {
             ("DELETE", "/v1/kv/{*key}") => ("?recurse", ""),
             (_, "/v1/txn") => ("", r#"[{"KV":{"Verb":"get-tree","Key":"a"}},{"KV":{"Verb":"delete-tree","Key":"a"}}]"#),
             (_, "/v1/session/create" | "/v1/session/renew/{session}" | "/v1/session/destroy/{session}") => ("", ""),
+            (_, "/v1/catalog/register") => ("", OUTSIDE_SERVICE),
+            (_, "/v1/catalog/deregister") => ("", r#"{"Node":"ext"}"#),
             // These change the config of the host, which is not a record.
             (_, path) if path.starts_with("/v1/agent/") => continue,
             other => panic!("decide how {other:?} is repeated"),
@@ -41,6 +50,7 @@ async fn each_repeated_write_of_consul_has_one_effect_and_its_first_answer() {
         let first = send().await;
         assert_eq!(first.status, 200, "{path}: {first:?}");
         plain("PUT", "/v1/kv/a", "later").await;
+        plain("PUT", "/v1/catalog/register", r#"{"Node":"ext","Address":"192.0.2.2","Service":{"Service":"db","Port":81}}"#).await;
         let before = state().await;
         assert_eq!(send().await.body, first.body, "{path}");
         assert_eq!(state().await, before, "{path}");

@@ -1,9 +1,13 @@
 //! The reads below `/v1/agent` and `/v1/status`: this node, its services, and the members.
 
+use data_encoding::HEXLOWER;
 use hivemind_sections::catalog::{CatalogHost, ChangeRequest};
 use hivemind_types::ids::NodeId;
+use hivemind_types::keys::hash;
 use hivemind_types::view::View;
+use http::HeaderValue;
 use serde_json::{Value, json};
+use tokio::time::timeout_at;
 
 use super::filter::Filter;
 use super::objects::{self, sample_host};
@@ -19,7 +23,11 @@ fn address(view: &View, node: NodeId) -> Option<String> {
 }
 
 fn leader_address(request: &Request<'_>, view: &View) -> String {
-    let leader = request.node.leader().filter(|_| !view.condition.degraded);
+    let state = &view.cluster_state;
+    // A plain host hears that a leader works, but not which voter it is. Clients take an empty answer for an outage.
+    let is_plain_host = !state.raft_members().contains_key(&view.node);
+    let running_voter = || state.voters().find(|voter| is_up(view, *voter)).filter(|_| is_plain_host && !view.condition.stale);
+    let leader = request.node.leader().or_else(running_voter).filter(|_| !view.condition.degraded);
     leader.or_else(|| request.local_voter(view)).and_then(|leader| address(view, leader)).unwrap_or_default()
 }
 
@@ -53,7 +61,8 @@ pub(super) async fn members(request: &Request<'_>) -> Reply {
 
 pub(super) fn describe(request: &Request<'_>) -> Reply {
     let view = request.readable_view()?;
-    let node = objects::node(&Host::new(&view, view.node, None).ok_or_else(Refusal::no_leader)?, request.datacenter);
+    let host = Host::new(&view, view.node, CatalogHost::of(&view, view.node).as_ref()).ok_or_else(Refusal::no_leader)?;
+    let node = objects::node(&host, request.datacenter);
     Ok(json(&json!({
         "Config": {
             "Datacenter": request.datacenter, "NodeName": node["Node"], "NodeID": node["ID"], "Server": view.cluster_state.is_voter(view.node),
@@ -61,19 +70,24 @@ pub(super) fn describe(request: &Request<'_>) -> Reply {
         },
         "Member": member(request, &view, view.node),
         "Stats": { "consul": { "leader_addr": leader_address(request, &view) } },
-        "DebugConfig": {}, "Coord": null, "Meta": {}, "xDS": null,
+        "DebugConfig": {}, "Coord": null, "Meta": host.meta, "xDS": null,
     })))
 }
 
-/// Objects of this node's host by their ids, with the latest outputs of the checks.
-async fn own(request: &Request<'_>, objects: fn(&Host) -> Vec<(&String, Value)>) -> Result<Value, Refusal> {
+/// This node's host, with the latest results of its checks.
+pub(super) async fn own_host(request: &Request<'_>) -> Result<Host, Refusal> {
     let view = request.readable_view()?;
-    let filter = Filter::parse(request.text("filter"), || objects(&sample_host("")).into_iter().map(|(_, object)| object).collect())?;
     let catalog = match request.node.services() {
         Some(registry) => CatalogHost::with_published(&view, view.node, registry.change(ChangeRequest::default()).await?.services),
         None => CatalogHost::of(&view, view.node),
     };
-    let host = Host::new(&view, view.node, catalog.as_ref()).ok_or_else(Refusal::no_leader)?;
+    Host::new(&view, view.node, catalog.as_ref()).ok_or_else(Refusal::no_leader)
+}
+
+/// Objects of this node's host by their ids.
+async fn own(request: &Request<'_>, objects: fn(&Host) -> Vec<(&String, Value)>) -> Result<Value, Refusal> {
+    let host = own_host(request).await?;
+    let filter = Filter::parse(request.text("filter"), || objects(&sample_host("")).into_iter().map(|(_, object)| object).collect())?;
     Ok(objects(&host).into_iter().filter(|(_, object)| filter.accepts(object)).collect())
 }
 
@@ -89,8 +103,29 @@ pub(super) async fn services(request: &Request<'_>) -> Reply {
     Ok(json(&own(request, services_of).await?))
 }
 
+/// One instance with the hash of its content. A client that sends this hash waits until it changes.
 pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
-    own(request, services_of).await?.get(id).map(json).ok_or_else(|| Refusal::missing(format!("unknown service ID: {id}")))
+    let deadline = request.deadline()?;
+    let own_id = request.readable_view()?.node;
+    let mut directory = request.directory.clone();
+    loop {
+        let known_host = directory.borrow_and_update().host(own_id).cloned();
+        let instance = own_host(request).await?.instances.remove(id).filter(|_| id != VOTER_SERVICE);
+        let instance = instance.ok_or_else(|| Refusal::missing(format!("unknown service ID: {id}")))?;
+        let mut service = objects::service(id, &instance);
+        let content_hash = HEXLOWER.encode(&hash(&[service.to_string().as_bytes()]).0[..8]);
+        if request.text("hash") == Some(&content_hash) {
+            let change = directory.wait_for(|directory| directory.host(own_id) != known_host.as_ref());
+            if matches!(timeout_at(deadline, change).await, Ok(Ok(_))) {
+                continue;
+            }
+        }
+        let header = HeaderValue::from_str(&content_hash).expect("digits are valid in a header");
+        service["ContentHash"] = content_hash.into();
+        let mut response = json(&service);
+        response.headers_mut().insert("x-consul-contenthash", header);
+        return Ok(response);
+    }
 }
 
 pub(super) async fn checks(request: &Request<'_>) -> Reply {

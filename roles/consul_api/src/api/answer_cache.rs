@@ -1,13 +1,15 @@
-//! Keeps the answer to each query about the directory, so that all its clients share the work, and wake only if its bytes change.
+//! Keeps the answer to each query about the directory, so that all its clients share the work, and wake only if its subject changes.
 //!
-//! The cluster has no number that orders all configs. An index is the time at which this node has computed the answer, in microseconds. So it
-//! rises across restarts. A client with another index gets the answer at once.
+//! The cluster has no number that orders all configs. An index is the time at which this node has seen the last change. So it rises across
+//! restarts. A client with another index gets the answer at once.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeId;
+use hivemind_types::time::Timestamp;
 use hivemind_types::view::Condition;
 use http::StatusCode;
 use imbl::ordmap::DiffItem;
@@ -17,7 +19,7 @@ use tokio::time::{sleep_until, timeout};
 use super::catalog::Query;
 use super::reply::{Refusal, Reply, encoded_json};
 use super::request::{PATIENCE, Request};
-use crate::directory::Hosts;
+use crate::directory::{Host, Hosts};
 
 /// After new answers of this size, those are dropped that no client waits for.
 const MAX_NEW_BYTES: usize = 32 << 20;
@@ -25,8 +27,31 @@ const MAX_NEW_BYTES: usize = 32 << 20;
 /// What an answer counts besides its body. Its query can be this large.
 const OVERHEAD: usize = 8 << 10;
 
+/// Lua prints numbers with 14 digits. With this many indexes in a millisecond, that is enough until the year 2286.
+const INDEXES_PER_MILLISECOND: u64 = 10;
+
 #[derive(Default)]
-pub(super) struct AnswerCache(Mutex<Answers>);
+pub(super) struct AnswerCache {
+    answers: Mutex<Answers>,
+    clock: IndexClock,
+}
+
+/// The highest index so far. It keeps indexes from going back with the clock of the machine.
+#[derive(Default)]
+struct IndexClock(AtomicU64);
+
+impl IndexClock {
+    /// An index above `former`, and not below any other.
+    fn next(&self, former: u64, now: Timestamp) -> u64 {
+        let least = (now.0 * INDEXES_PER_MILLISECOND).max(former + 1);
+        self.0.fetch_max(least, Ordering::Relaxed).max(least)
+    }
+
+    /// Lets the next indexes differ from those of answers that were dropped.
+    fn skip(&self) {
+        self.0.fetch_add(1, Ordering::Relaxed);
+    }
+}
 
 #[derive(Default)]
 struct Answers {
@@ -51,11 +76,16 @@ struct Source {
 }
 
 impl Answer {
-    fn refresh(&self, query: &Query, request: &Request<'_>) {
+    fn refresh(&self, query: &Query, request: &Request<'_>, clock: &IndexClock) {
         let Source { hosts, parts } = &mut *self.source.lock().unwrap_or_else(PoisonError::into_inner);
         let former = std::mem::replace(hosts, query.hosts(&request.directory.borrow()));
         let mut has_changed = self.current.borrow().0 == 0;
+        let mut is_signal = false;
         for difference in former.diff(hosts) {
+            is_signal |= match difference {
+                DiffItem::Add(_, host) | DiffItem::Remove(_, host) => query.is_signal(&Host::default(), host),
+                DiffItem::Update { old: (_, old), new: (_, new) } => query.is_signal(old, new),
+            };
             let (key, part) = match difference {
                 DiffItem::Add(key, host) | DiffItem::Update { new: (key, host), .. } => (key, query.part(host, request.datacenter)),
                 DiffItem::Remove(key, _) => (key, String::new()),
@@ -64,9 +94,16 @@ impl Answer {
             parts.extend((!part.is_empty()).then(|| (key.clone(), part)));
         }
         let body = has_changed.then(|| query.join(&parts.values().map(String::as_str).collect::<Vec<_>>()));
-        if let Some(body) = body.filter(|body| *body != self.current.borrow().1) {
-            self.current.send_modify(|current| *current = ((request.node.wall_time().0 * 1_000).max(current.0 + 1), body.into()));
+        let new_body = body.filter(|body| *body != self.current.borrow().1);
+        if new_body.is_none() && !is_signal {
+            return;
         }
+        self.current.send_modify(|(index, body)| {
+            *index = clock.next(*index, request.node.wall_time());
+            if let Some(new_body) = new_body {
+                *body = new_body.into();
+            }
+        });
     }
 }
 
@@ -84,16 +121,17 @@ async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
 
 impl AnswerCache {
     fn fresh(&self, query: &Query, request: &Request<'_>) -> Arc<Answer> {
-        let answers = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
         let answer = Arc::clone(answers().by_query.entry(query.clone()).or_default());
         let is_new = answer.current.borrow().0 == 0;
-        answer.refresh(query, request);
+        answer.refresh(query, request, &self.clock);
         if is_new {
             let mut answers = answers();
             answers.new_bytes += 2 * answer.current.borrow().1.len() + OVERHEAD;
             if answers.new_bytes > MAX_NEW_BYTES {
                 answers.by_query.retain(|_, answer| Arc::strong_count(answer) > 1);
                 answers.new_bytes = 0;
+                self.clock.skip();
             }
         }
         answer
@@ -109,7 +147,7 @@ impl AnswerCache {
             let follow = async {
                 let _turn = answer.follower.lock().await;
                 while directory.changed().await.is_ok() {
-                    answer.refresh(&query, request);
+                    answer.refresh(&query, request, &self.clock);
                 }
             };
             tokio::select! {
@@ -118,8 +156,8 @@ impl AnswerCache {
                 () = sleep_until(until) => {}
                 () = follow => {}
             }
-            // The credential may be revoked by now.
-            request.readable_view()?;
+            // The credential may be revoked by now, and the quorum may be lost. An unchanged index must not hide that.
+            check_age(request).await?;
         }
         let (index, body) = current.borrow().clone();
         Ok(request.with_index(index, encoded_json(StatusCode::OK, body)))

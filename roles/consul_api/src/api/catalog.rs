@@ -1,9 +1,10 @@
 //! `/v1/catalog` and `/v1/health`: computes an answer from the directory.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use hivemind_sections::HealthStatus;
-use hivemind_sections::catalog::{ServiceEntry, names};
+use hivemind_sections::catalog::{CheckState, ServiceEntry, names};
 use serde_json::{Value, json};
 
 use super::filter::Filter;
@@ -16,12 +17,21 @@ use crate::directory::{Directory, Host, Hosts};
 pub(super) enum List {
     Names,
     Nodes,
+    /// A node with its services by their ids.
     ServicesOfNode,
+    /// A node with a list of its services.
+    ServiceListOfNode,
     ChecksOfNode,
     Instances,
     InstancesWithChecks,
     ChecksOfService,
     ChecksInState,
+}
+
+impl List {
+    fn is_of_one_node(self) -> bool {
+        matches!(self, List::ServicesOfNode | List::ServiceListOfNode | List::ChecksOfNode)
+    }
 }
 
 /// All that decides an answer, besides the directory.
@@ -32,8 +42,8 @@ pub(super) struct Query {
     name: String,
     tags: Vec<String>,
     only_passing: bool,
-    /// No node has metadata.
-    needs_node_meta: bool,
+    /// The names and values that the metadata of a node must have.
+    node_meta: Vec<(String, String)>,
     filter: Filter,
 }
 
@@ -47,15 +57,16 @@ impl Query {
             name: "any".to_owned(),
             tags: Vec::new(),
             only_passing: false,
-            needs_node_meta: false,
+            node_meta: Vec::new(),
             filter: Filter::All(Vec::new()),
         };
+        let pairs = request.all("node-meta").filter(|_| !list.is_of_one_node()).map(|pair| pair.split_once(':').unwrap_or((pair, "")));
         Ok(Query {
             list,
             name: name.to_lowercase(),
             tags: request.all("tag").map(str::to_owned).collect(),
             only_passing: request.boolean("passing")?.unwrap_or(false),
-            needs_node_meta: request.has("node-meta"),
+            node_meta: pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             filter: Filter::parse(request.text("filter"), || all.rows(&sample_host(&all.name), "").into())?,
         })
     }
@@ -63,21 +74,47 @@ impl Query {
     /// The hosts on which the answer depends.
     pub(super) fn hosts(&self, directory: &Directory) -> Hosts {
         match self.list {
-            _ if self.needs_node_meta => Hosts::new(),
             List::Names | List::Nodes | List::ChecksInState => directory.hosts.clone(),
             List::Instances | List::InstancesWithChecks | List::ChecksOfService => {
                 directory.services.get(&self.name).cloned().unwrap_or_default()
             }
-            List::ServicesOfNode | List::ChecksOfNode => {
-                let from_name = directory.hosts.range((self.name.clone(), hivemind_types::ids::NodeId::NONE)..);
-                from_name.take_while(|(_, host)| host.name == self.name).map(|(key, host)| (key.clone(), host.clone())).collect()
+            List::ServicesOfNode | List::ServiceListOfNode | List::ChecksOfNode => directory.hosts_named(&self.name),
+        }
+    }
+
+    /// Whether a change of one of these hosts raises the index, even if the answer stays the same.
+    ///
+    /// Proxies wait on one route, and then read others: the checks of an instance do not show its port. So as in Consul, an index covers
+    /// the whole subject of its route, whatever the filters select.
+    pub(super) fn is_signal(&self, old: &Host, new: &Host) -> bool {
+        let is_other_node = old.id != new.id || old.address != new.address || old.meta != new.meta || old.outside_node != new.outside_node;
+        match self.list {
+            List::Nodes => is_other_node,
+            List::Names | List::ServicesOfNode | List::ServiceListOfNode => is_other_node || old.instances != new.instances,
+            List::ChecksOfNode | List::ChecksInState => old != new,
+            List::Instances | List::InstancesWithChecks | List::ChecksOfService => {
+                is_other_node || !self.instances_on(old).eq(self.instances_on(new)) || !self.checks_on(old).eq(self.checks_on(new))
             }
         }
     }
 
-    fn selects(&self, instance: &ServiceEntry) -> bool {
+    /// The instances of the service in the path, whatever their tags.
+    fn instances_on<'a>(&self, host: &'a Host) -> impl Iterator<Item = (&'a String, &'a Arc<ServiceEntry>)> {
+        host.instances.iter().filter(|(_, instance)| self.has_name_of(instance))
+    }
+
+    /// The checks that count for those instances.
+    fn checks_on<'a>(&self, host: &'a Host) -> impl Iterator<Item = (&'a String, &'a CheckState)> {
+        let counts = move |id: &str| id.is_empty() || host.instances.get(id).is_some_and(|instance| self.has_name_of(instance));
+        host.checks.iter().filter(move |(_, check)| counts(&check.instance))
+    }
+
+    fn has_name_of(&self, instance: &ServiceEntry) -> bool {
         instance.name.to_lowercase() == self.name
-            && self.tags.iter().all(|wanted| instance.tags.iter().any(|tag| names::is_same_tag(tag, wanted)))
+    }
+
+    fn selects(&self, instance: &ServiceEntry) -> bool {
+        self.has_name_of(instance) && self.tags.iter().all(|wanted| instance.tags.iter().any(|tag| names::is_same_tag(tag, wanted)))
     }
 
     fn with_checks(&self, host: &Host, id: &str, instance: &ServiceEntry, datacenter: &str) -> Option<Value> {
@@ -101,7 +138,7 @@ impl Query {
         };
         let mut rows = match self.list {
             List::Nodes => vec![node(host, datacenter)],
-            List::ServicesOfNode => instances.iter().map(|(id, instance)| service(id, instance)).collect(),
+            List::ServicesOfNode | List::ServiceListOfNode => instances.iter().map(|(id, instance)| service(id, instance)).collect(),
             List::Names | List::Instances => {
                 selected.map(|(id, instance)| flat_service(node(host, datacenter), service(id, instance))).collect()
             }
@@ -116,8 +153,12 @@ impl Query {
 
     /// What one host adds to the answer, as JSON. So a change of one host among thousands converts only that one.
     pub(super) fn part(&self, host: &Host, datacenter: &str) -> String {
+        if !self.node_meta.iter().all(|(name, value)| host.meta.get(name) == Some(value)) {
+            return String::new();
+        }
         let rows = self.rows(host, datacenter).into_iter();
         match self.list {
+            List::ServiceListOfNode => json!({ "Node": node(host, datacenter), "Services": rows.collect::<Value>() }).to_string(),
             List::ServicesOfNode => {
                 let services: Value = rows.map(|row| (row["ID"].as_str().unwrap_or_default().to_owned(), row)).collect();
                 json!({ "Node": node(host, datacenter), "Services": services }).to_string()
@@ -132,6 +173,7 @@ impl Query {
         let array = format!("[{}]", parts.join(","));
         match self.list {
             List::ServicesOfNode => parts.last().unwrap_or(&"null").to_string(),
+            List::ServiceListOfNode => parts.last().unwrap_or(&r#"{"Node":null,"Services":null}"#).to_string(),
             List::Names => {
                 let mut names = BTreeMap::<String, BTreeSet<String>>::new();
                 let pairs: Vec<(String, Vec<String>)> = serde_json::from_str(&array).expect("the parts are such pairs");

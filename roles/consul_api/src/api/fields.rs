@@ -55,6 +55,11 @@ impl Fields {
         self.0.iter().find(|(found, value)| !value.is_null() && is_named(found, name)).map(|(_, value)| value)
     }
 
+    /// Whether the client has sent a field, even as `null`.
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.0.keys().any(|found| is_named(found, name))
+    }
+
     pub(super) fn is_set(&self, name: &str) -> bool {
         self.value(name).is_some_and(|value| !is_zero(value))
     }

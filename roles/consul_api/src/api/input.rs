@@ -75,6 +75,7 @@ const CHECK_OF_SERVICE: Shape = Shape {
         "TLSServerName",
         "TLSSkipVerify",
         "DisableRedirects",
+        "FailuresBeforeWarning",
         "FailuresBeforeCritical",
         "SuccessBeforePassing",
         "DeregisterCriticalServiceAfter",
@@ -83,6 +84,7 @@ const CHECK_OF_SERVICE: Shape = Shape {
         "Script",
         "DockerContainerID",
         "GRPC",
+        "GRPCUseTLS",
         "UDP",
         "H2PING",
         "OSService",
@@ -91,23 +93,46 @@ const CHECK_OF_SERVICE: Shape = Shape {
         "Body",
         "TCPUseTLS",
     ],
-    ignored: &["ID", "ServiceID", "Token", "Shell", "GRPCUseTLS", "H2PingUseTLS", "FailuresBeforeWarning", "OutputMaxSize"],
+    ignored: &["ID", "ServiceID", "Token", "Shell", "H2PingUseTLS", "OutputMaxSize"],
     ..EMPTY
 };
 pub(super) const CHECK: Shape = Shape { handled: &["ID", "ServiceID"], base: Some(&CHECK_OF_SERVICE), ..EMPTY };
 pub(super) const CHECK_UPDATE: Shape = Shape { handled: &["Status", "Output"], ..EMPTY };
+const WEIGHTS: Shape = Shape { handled: &["Passing", "Warning"], ..EMPTY };
+const LOCALITY: Shape = Shape { handled: &["Region", "Zone"], ..EMPTY };
+const TAGGED_ADDRESSES: Shape = Shape { nested: &[("*", &Shape { handled: &["Address", "Port"], ..EMPTY })], ..EMPTY };
 pub(super) const SERVICE: Shape = Shape {
     handled: &["ID", "Name", "Address", "Port", "SocketPath", "Tags", "Meta", "EnableTagOverride", "Kind", "Proxy", "Connect"],
     ignored: &["Token", "ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
     nested: &[
         ("Check", &CHECK_OF_SERVICE),
         ("Checks", &CHECK_OF_SERVICE),
-        ("Weights", &Shape { handled: &["Passing", "Warning"], ..EMPTY }),
-        ("Locality", &Shape { handled: &["Region", "Zone"], ..EMPTY }),
-        ("TaggedAddresses", &Shape { nested: &[("*", &Shape { handled: &["Address", "Port"], ..EMPTY })], ..EMPTY }),
+        ("Weights", &WEIGHTS),
+        ("Locality", &LOCALITY),
+        ("TaggedAddresses", &TAGGED_ADDRESSES),
     ],
     base: None,
 };
+const OUTSIDE_SERVICE: Shape = Shape {
+    handled: &["ID", "Service", "Address", "Port", "SocketPath", "Tags", "Meta", "EnableTagOverride"],
+    ignored: &["ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
+    nested: &[("Weights", &WEIGHTS), ("Locality", &LOCALITY), ("TaggedAddresses", &TAGGED_ADDRESSES)],
+    base: None,
+};
+const OUTSIDE_CHECK: Shape = Shape {
+    handled: &["Node", "CheckID", "Name", "Notes", "Status", "Output", "ServiceID", "Type"],
+    // Consul does not run such a check either.
+    ignored: &["Definition", "Interval", "Timeout", "ServiceName", "ServiceTags", "CreateIndex", "ModifyIndex"],
+    ..EMPTY
+};
+pub(super) const CATALOG_REGISTRATION: Shape = Shape {
+    handled: &["Datacenter", "ID", "Node", "Address", "TaggedAddresses", "NodeMeta", "SkipNodeUpdate"],
+    ignored: &["WriteRequest", "Token", "Locality"],
+    nested: &[("Service", &OUTSIDE_SERVICE), ("Check", &OUTSIDE_CHECK), ("Checks", &OUTSIDE_CHECK)],
+    base: None,
+};
+pub(super) const CATALOG_DEREGISTRATION: Shape =
+    Shape { handled: &["Datacenter", "Node", "ServiceID", "CheckID"], ignored: &["Address", "WriteRequest", "Token"], ..EMPTY };
 pub(super) const SESSION: Shape = Shape {
     handled: &["Name", "Node", "TTL", "LockDelay", "Behavior", "Checks", "NodeChecks", "ServiceChecks"],
     ignored: &["ID", "CreateIndex", "ModifyIndex"],

@@ -6,8 +6,9 @@ use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{escape, escape_prefix, unescape};
 use hivemind_client::later::{Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value};
-use hivemind_client::{Consistency, NewRecord, Revision, StreamName};
+use hivemind_client::{Consistency, NewRecord, Revision, StreamName, percent_encoded};
 use hivemind_types::wire::grants::Right;
+use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
@@ -69,8 +70,36 @@ fn is_listed(entry: &Entry) -> bool {
     !entry.record.subject.as_str().starts_with(PROTECTED)
 }
 
+/// Like Consul, redirects a path with two slashes in a row to that with one. Keys that were created with such a name stay reachable.
+async fn redirect(request: &Request<'_>, key: &str, is_prefix: bool, right: Right) -> Result<Option<Response<Bytes>>, Refusal> {
+    if !key.starts_with('/') && !key.contains("//") {
+        return Ok(None);
+    }
+    let query = EntryQuery { table: table(), text: escaped(key, is_prefix)?, is_prefix, with_values: false, after: None, at: None };
+    match request.keys(right)?.entries(query, request.consistency()).await.map_err(Refusal::from) {
+        Ok(found) if !found.entries.is_empty() => return Ok(None),
+        // The grants of the client may cover only the other key.
+        Ok(_) | Err(Refusal(StatusCode::FORBIDDEN, _)) => {}
+        Err(failure) => return Err(failure),
+    }
+    let parts: Vec<String> = key.split('/').filter(|part| !part.is_empty()).map(percent_encoded).collect();
+    let mut location = format!("/v1/kv/{}", parts.join("/"));
+    if key.ends_with('/') && !parts.is_empty() {
+        location.push('/');
+    }
+    if let Some(query) = request.head.uri.query() {
+        location = format!("{location}?{query}");
+    }
+    let mut response = text(StatusCode::MOVED_PERMANENTLY, "the key has a slash too many; nothing was read or changed\n");
+    response.headers_mut().insert(LOCATION, HeaderValue::from_str(&location).map_err(Refusal::bad)?);
+    Ok(Some(response))
+}
+
 pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) -> Reply {
     let (is_prefix, with_values) = (request.has("recurse") || request.has("keys"), !request.has("keys"));
+    if let Some(response) = Box::pin(redirect(request, key, is_prefix, Right::Read)).await? {
+        return Ok(response);
+    }
     let query = EntryQuery { table: table(), text: escaped(key, is_prefix)?, is_prefix, with_values, after: None, at: None };
     let separator = request.text("separator");
     let is_raw = !is_prefix && request.has("raw");
@@ -116,6 +145,9 @@ async fn write(request: &Request<'_>, key: &str, step: Step) -> Reply {
 
 pub(super) async fn put(request: &Request<'_>, key: &str) -> Reply {
     refuse_together(request, &["cas", "acquire", "release"])?;
+    if let Some(response) = redirect(request, key, false, Right::Write).await? {
+        return Ok(response);
+    }
     let value = Value { body: request.body.clone(), flags: request.number("flags")?.unwrap_or(0) };
     let step = match (request.all("acquire").next(), request.all("release").next()) {
         (Some(session), _) => Step::Acquire(value, session_id(session)),
@@ -127,6 +159,9 @@ pub(super) async fn put(request: &Request<'_>, key: &str) -> Reply {
 
 pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
     refuse_together(request, &["cas", "recurse"])?;
+    if let Some(response) = redirect(request, key, request.has("recurse"), Right::Write).await? {
+        return Ok(response);
+    }
     if !request.has("recurse") {
         return write(request, key, Step::Delete(request.number("cas")?.map(condition))).await;
     }

@@ -1,8 +1,10 @@
 //! Finds the function for each request.
 
 mod agent;
+mod agent_health;
 mod answer_cache;
 mod catalog;
+mod catalog_writes;
 mod fields;
 mod filter;
 mod input;
@@ -35,25 +37,24 @@ use self::request::Request;
 pub use self::routes::{Route, routes};
 use crate::directory::Directory;
 
+/// The settings of the role.
+pub(crate) struct ApiSettings {
+    pub(crate) listen: Vec<SocketAddr>,
+    pub(crate) datacenter: String,
+    pub(crate) region: String,
+    pub(crate) ignores_unknown_tokens: bool,
+}
+
 pub(crate) struct Api {
-    listen: Vec<SocketAddr>,
-    datacenter: String,
-    region: String,
+    settings: ApiSettings,
     directory: watch::Receiver<Arc<Directory>>,
     answers: AnswerCache,
     reader: KeyReader,
 }
 
 impl Api {
-    pub(crate) fn new(listen: Vec<SocketAddr>, datacenter: &str, region: &str, directory: watch::Receiver<Arc<Directory>>) -> Self {
-        Api {
-            listen,
-            datacenter: datacenter.to_owned(),
-            region: region.to_owned(),
-            directory,
-            answers: AnswerCache::default(),
-            reader: KeyReader::new(),
-        }
+    pub(crate) fn new(settings: ApiSettings, directory: watch::Receiver<Arc<Directory>>) -> Self {
+        Api { settings, directory, answers: AnswerCache::default(), reader: KeyReader::new() }
     }
 
     async fn route(&self, call: ApiCall<'_>) -> Reply {
@@ -66,7 +67,7 @@ impl Api {
             ));
         }
         let parameters = request::parameters(call.head);
-        let request = Request::new(call, &self.datacenter, &self.region, &self.directory)?;
+        let request = Request::new(call, &self.settings, &self.directory)?;
         let Some((route, argument)) = routes::find(method.as_str(), &path) else {
             let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/reference/consul.md lists what it serves");
             return Err(Refusal(StatusCode::NOT_IMPLEMENTED, reason));
@@ -95,11 +96,11 @@ impl Api {
 
 impl RoleApi for Api {
     fn addresses(&self) -> (&[SocketAddr], &'static str) {
-        (&self.listen, "roles.consul_api.listen")
+        (&self.settings.listen, "roles.consul_api.listen")
     }
 
     fn may_wait(&self, head: &Parts) -> bool {
-        head.method == Method::GET && request::parameters(head).any(|(name, _)| name == "index")
+        head.method == Method::GET && request::parameters(head).any(|(name, _)| name == "index" || name == "hash")
     }
 
     fn answer<'a>(&'a self, call: ApiCall<'a>) -> BoxFuture<'a, Response<Bytes>> {

@@ -1,7 +1,7 @@
 //! Nodes, services and checks as JSON.
 
 use hivemind_client::later::SessionId;
-use hivemind_sections::catalog::ServiceEntry;
+use hivemind_sections::catalog::{OutsideNode, ServiceEntry};
 use hivemind_sections::{CheckState, Health, HealthStatus};
 use serde_json::{Value, json};
 
@@ -16,17 +16,24 @@ pub(super) fn status_name(status: HealthStatus) -> &'static str {
 }
 
 pub(super) fn node(host: &Host, datacenter: &str) -> Value {
+    if let Some(node) = &host.outside_node {
+        return json!({
+            "ID": node.id, "Node": node.name, "Address": node.address, "Datacenter": datacenter, "Meta": node.meta,
+            "CreateIndex": 1, "ModifyIndex": 1, "TaggedAddresses": node.tagged_addresses,
+        });
+    }
     let address = host.address.map(|address| address.to_string()).unwrap_or_default();
     let family = if address.contains(':') { "ipv6" } else { "ipv4" };
     json!({
         "ID": host.id.map(|bytes| SessionId(bytes).to_string()).unwrap_or_default(),
-        "Node": host.name, "Address": address, "Datacenter": datacenter, "Meta": {}, "CreateIndex": 1, "ModifyIndex": 1,
+        "Node": host.name, "Address": address, "Datacenter": datacenter, "Meta": host.meta, "CreateIndex": 1, "ModifyIndex": 1,
         "TaggedAddresses": { "lan": address, "wan": address, format!("lan_{family}"): address, format!("wan_{family}"): address },
     })
 }
 
 pub(super) fn service(id: &str, instance: &ServiceEntry) -> Value {
     let ServiceEntry { name, port, address, tags, meta, weight, extra, .. } = instance;
+    let address = if extra.contains_key(OutsideNode::LENT_ADDRESS) { "" } else { address };
     // Any host can publish these. A value of another type would make the whole answer unreadable for Go clients.
     let number = |name, default: u16| extra.get(name).and_then(Value::as_i64).unwrap_or(default.into());
     let mut service = json!({

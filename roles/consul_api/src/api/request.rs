@@ -6,17 +6,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_client::later::{ANONYMOUS, Sender};
-use hivemind_client::{ApiCall, ApiNode, KeyClient, Retry, idempotency_key};
+use hivemind_client::{ApiCall, ApiNode, KeyClient, RegionClient, Retry, idempotency_key};
 use hivemind_client::{Consistency, NodeSide as _};
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::{Grants, Right};
+use hivemind_types::wire::region::RegionName;
+use http::header::ACCEPT;
 use http::request::Parts;
 use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
+use super::ApiSettings;
 use super::fields::parse_duration;
 use super::reply::Refusal;
 use crate::directory::Directory;
@@ -27,7 +30,11 @@ const WAIT: (Duration, Duration) = (Duration::from_mins(5), Duration::from_mins(
 /// A request waits this long for a node that starts, or for a new leader.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
+/// In Consul, this token is the same as none.
+const ANONYMOUS_TOKEN: &str = "anonymous";
+
 pub(super) struct Request<'a> {
+    pub(super) head: &'a Parts,
     pub(super) node: &'a dyn ApiNode,
     pub(super) body: Bytes,
     pub(super) datacenter: &'a str,
@@ -51,22 +58,23 @@ pub(super) fn token(head: &Parts) -> Option<String> {
     let bearer =
         || header("authorization")?.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")).map(|(_, token)| token);
     let in_query = parameters(head).find(|(name, _)| name == "token").map(|(_, token)| token).filter(|token| !token.is_empty());
-    in_query.as_deref().or_else(|| header("x-consul-token")).or_else(bearer).map(|token| token.trim().to_owned())
+    let token = in_query.as_deref().or_else(|| header("x-consul-token")).or_else(bearer)?.trim();
+    (token != ANONYMOUS_TOKEN).then(|| token.to_owned())
 }
 
 impl<'a> Request<'a> {
     pub(super) fn new(
         call: ApiCall<'a>,
-        datacenter: &'a str,
-        region: &'a str,
+        settings: &'a ApiSettings,
         directory: &'a watch::Receiver<Arc<Directory>>,
     ) -> Result<Self, Refusal> {
         let ApiCall { node, head, body, anonymous } = call;
         let mut request = Request {
+            head,
             node,
             body,
-            datacenter,
-            region,
+            datacenter: &settings.datacenter,
+            region: &settings.region,
             directory,
             parameters: parameters(head).collect(),
             token: token(head),
@@ -74,10 +82,12 @@ impl<'a> Request<'a> {
             retry: None,
             arrived_at: head.extensions.get().copied().map_or_else(Instant::now, Instant::from_std),
         };
-        request.right()?;
-        if request.text("dc").is_some_and(|name| name != datacenter) {
-            return Err(Refusal::failed(format!("No path to datacenter: this is {datacenter}; roles.consul_api.datacenter sets the name")));
+        // Without a view, the node knows no credential yet.
+        if settings.ignores_unknown_tokens && node.view().is_some() {
+            request.token.take_if(|token| node.right_of(token).is_none());
         }
+        request.right()?;
+        request.check_datacenter(request.text("dc"))?;
         if let Some(name) = ["ns", "partition", "peer"].into_iter().find(|name| request.text(name).is_some_and(|value| value != "default"))
         {
             return Err(Refusal::bad(format!("Invalid query parameter {name:?}: this API has no namespaces, partitions or peers")));
@@ -89,6 +99,18 @@ impl<'a> Request<'a> {
             request.retry = request.identify(head)?.map(Arc::new);
         }
         Ok(request)
+    }
+
+    pub(super) fn check_datacenter(&self, wanted: Option<&str>) -> Result<(), Refusal> {
+        let datacenter = self.datacenter;
+        if wanted.is_some_and(|name| name != datacenter) {
+            return Err(Refusal::failed(format!("No path to datacenter: this is {datacenter}; roles.consul_api.datacenter sets the name")));
+        }
+        Ok(())
+    }
+
+    pub(super) fn accepts_only_text(&self) -> bool {
+        self.head.headers.get(ACCEPT).is_some_and(|accepted| accepted.as_bytes().starts_with(b"text/plain"))
     }
 
     fn identify(&self, head: &Parts) -> Result<Option<Retry>, Refusal> {
@@ -130,14 +152,20 @@ impl<'a> Request<'a> {
         self.all(name).next().map(parse).transpose()
     }
 
-    /// For a blocking query: the index that the client knows, and when it wants an answer in any case.
-    pub(super) fn blocking(&self) -> Result<Option<(u64, Instant)>, Refusal> {
+    /// When a blocking query gets an answer in any case.
+    pub(super) fn deadline(&self) -> Result<Instant, Refusal> {
         let wait = self
             .text("wait")
             .map(|text| parse_duration(text).ok_or_else(|| Refusal::bad("Invalid wait time: write it like 30s")))
             .transpose()?;
+        Ok(self.arrived_at + wait.filter(|wait| !wait.is_zero()).unwrap_or(WAIT.0).min(WAIT.1))
+    }
+
+    /// For a blocking query: the index that the client knows, and its deadline.
+    pub(super) fn blocking(&self) -> Result<Option<(u64, Instant)>, Refusal> {
+        let deadline = self.deadline()?;
         let index = self.text("index").map_or(Ok(None), |_| self.number("index"))?.filter(|index| *index > 0);
-        Ok(index.map(|index| (index, self.arrived_at + wait.filter(|wait| !wait.is_zero()).unwrap_or(WAIT.0).min(WAIT.1))))
+        Ok(index.map(|index| (index, deadline)))
     }
 
     pub(super) fn consistency(&self) -> Consistency {
@@ -153,7 +181,9 @@ impl<'a> Request<'a> {
         let unknown = || {
             Refusal(
                 StatusCode::FORBIDDEN,
-                "ACL not found: the token is not a credential, or has expired; `hivemind credential list` shows all".to_owned(),
+                "ACL not found: the token is not a credential, or has expired; `hivemind credential list` shows all. If your Consul had no \
+                 ACLs, set roles.consul_api.ignore_unknown_tokens = true"
+                    .to_owned(),
             )
         };
         self.view().and_then(|_| self.node.right_of(token).ok_or_else(unknown)).map(|(_, right)| right.max(self.anonymous))
@@ -178,10 +208,19 @@ impl<'a> Request<'a> {
         (self.token.is_some() || self.anonymous >= Some(right)).then_some(self.token.as_deref()).ok_or_else(denied)
     }
 
+    /// A client of a region with the rights of this request.
+    fn region_client(&self, name: &str, right: Right) -> Result<RegionClient, Refusal> {
+        let region = self.node.region(name).without_copies().with_retry(self.retry.clone());
+        Ok(if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author(ANONYMOUS) })
+    }
+
     pub(super) fn keys(&self, right: Right) -> Result<KeyClient<'a>, Refusal> {
-        let region = self.node.region(self.region).without_copies().with_retry(self.retry.clone());
-        let region = if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author(ANONYMOUS) };
-        Ok(KeyClient { node: self.node, region })
+        Ok(KeyClient { node: self.node, region: self.region_client(self.region, right)? })
+    }
+
+    /// The client that writes to the registry.
+    pub(super) fn registry(&self) -> Result<RegionClient, Refusal> {
+        self.region_client(RegionName::GLOBAL, Right::Write)
     }
 
     /// `None` if the client may register all services.
@@ -203,7 +242,8 @@ impl<'a> Request<'a> {
 
     /// Adds the headers of a read.
     pub(super) fn with_index(&self, index: u64, mut response: Response<Bytes>) -> Response<Bytes> {
-        let has_leader = self.node.view().is_some_and(|view| !view.condition.degraded || self.local_voter(&view).is_some());
+        let is_current = |view: &View| !view.condition.degraded && !view.condition.stale;
+        let has_leader = self.node.view().is_some_and(|view| is_current(&view) || self.local_voter(&view).is_some());
         // A host hears from the leader only every few seconds. Clients would take that for the age of the data.
         let age = if has_leader { Duration::ZERO } else { self.node.leader_silence() };
         let headers = response.headers_mut();

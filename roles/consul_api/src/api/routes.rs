@@ -8,7 +8,7 @@ use super::catalog::List;
 use super::input::{self, Body};
 use super::reply::{Reply, json};
 use super::request::Request;
-use super::{Api, agent, keys, registration, sessions, transactions};
+use super::{Api, agent, agent_health, catalog_writes, keys, registration, sessions, transactions};
 
 /// Answers a request. The text is the parameter in its path, or empty.
 type Handler = for<'a> fn(&'a Api, &'a Request<'a>, &'a str) -> BoxFuture<'a, Reply>;
@@ -81,6 +81,7 @@ const fn delete(path: &'static str, parameters: &'static [&'static str], handler
 const BLOCKING: &[&str] = &["index", "wait"];
 const KEYS: &[&str] = &["index", "wait", "recurse", "keys", "raw", "separator"];
 const LIST: &[&str] = &["index", "wait", "filter", "node-meta"];
+const OF_NODE: &[&str] = &["index", "wait", "filter"];
 const TAGGED: &[&str] = &["index", "wait", "filter", "node-meta", "tag"];
 const HEALTHY: &[&str] = &["index", "wait", "filter", "node-meta", "tag", "passing"];
 const MAINTENANCE: &[&str] = &["enable", "reason"];
@@ -97,12 +98,17 @@ const ROUTES: &[Route] = &[
     get("/v1/session/list", BLOCKING, |api, request, _| Box::pin(sessions::list(request, &api.reader, None, None))),
     get("/v1/session/info/{session}", BLOCKING, |api, request, id| Box::pin(sessions::list(request, &api.reader, Some(id), None))),
     get("/v1/session/node/{node}", BLOCKING, |api, request, node| Box::pin(sessions::list(request, &api.reader, None, Some(node)))),
-    get("/v1/catalog/datacenters", &[], |api, _, _| Box::pin(async { Ok(json(&[&api.datacenter])) })),
+    get("/v1/catalog/datacenters", &[], |api, _, _| Box::pin(async { Ok(json(&[&api.settings.datacenter])) })),
     get("/v1/catalog/services", LIST, |api, request, _| Box::pin(api.list(request, List::Names, ""))),
     get("/v1/catalog/nodes", LIST, |api, request, _| Box::pin(api.list(request, List::Nodes, ""))),
-    get("/v1/catalog/node/{node}", LIST, |api, request, node| Box::pin(api.list(request, List::ServicesOfNode, node))),
+    get("/v1/catalog/node/{node}", OF_NODE, |api, request, node| Box::pin(api.list(request, List::ServicesOfNode, node))),
+    get("/v1/catalog/node-services/{node}", OF_NODE, |api, request, node| Box::pin(api.list(request, List::ServiceListOfNode, node))),
+    put("/v1/catalog/register", &[], |_, request, _| Box::pin(catalog_writes::register(request)))
+        .with_body(Body::Json(&input::CATALOG_REGISTRATION)),
+    put("/v1/catalog/deregister", &[], |_, request, _| Box::pin(catalog_writes::deregister(request)))
+        .with_body(Body::Json(&input::CATALOG_DEREGISTRATION)),
     get("/v1/catalog/service/{*service}", TAGGED, |api, request, name| Box::pin(api.list(request, List::Instances, name))),
-    get("/v1/health/node/{node}", LIST, |api, request, node| Box::pin(api.list(request, List::ChecksOfNode, node))),
+    get("/v1/health/node/{node}", OF_NODE, |api, request, node| Box::pin(api.list(request, List::ChecksOfNode, node))),
     get("/v1/health/service/{*service}", HEALTHY, |api, request, name| Box::pin(api.list(request, List::InstancesWithChecks, name))),
     get("/v1/health/checks/{*service}", TAGGED, |api, request, name| Box::pin(api.list(request, List::ChecksOfService, name))),
     get("/v1/health/state/{state}", LIST, |api, request, state| Box::pin(api.list(request, List::ChecksInState, state))),
@@ -112,7 +118,9 @@ const ROUTES: &[Route] = &[
     get("/v1/agent/members", &["wan"], |_, request, _| Box::pin(agent::members(request))),
     get("/v1/agent/services", &["filter"], |_, request, _| Box::pin(agent::services(request))),
     get("/v1/agent/checks", &["filter"], |_, request, _| Box::pin(agent::checks(request))),
-    get("/v1/agent/service/{*instance}", &[], |_, request, id| Box::pin(agent::service(request, id))),
+    get("/v1/agent/service/{*instance}", &["hash", "wait"], |_, request, id| Box::pin(agent::service(request, id))),
+    get("/v1/agent/health/service/id/{*instance}", &["format"], |_, request, id| Box::pin(agent_health::by_id(request, id))),
+    get("/v1/agent/health/service/name/{*service}", &["format"], |_, request, name| Box::pin(agent_health::by_name(request, name))),
     put("/v1/agent/maintenance", MAINTENANCE, |_, request, _| Box::pin(registration::drain_host(request))),
     put("/v1/agent/service/register", &["replace-existing-checks"], |_, request, _| Box::pin(registration::add_service(request)))
         .with_body(Body::Json(&input::SERVICE)),

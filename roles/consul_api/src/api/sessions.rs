@@ -5,7 +5,9 @@ use std::time::Duration;
 use hivemind_client::Consistency;
 use hivemind_client::KeyClient;
 use hivemind_client::later::{Entry, Session};
+use hivemind_sections::catalog::names;
 use hivemind_types::ids::NodeName;
+use hivemind_types::view::View;
 use hivemind_types::wire::grants::Right;
 use serde_json::{Value, json};
 
@@ -29,18 +31,27 @@ fn lifetime_ms(ttl: &str) -> Result<Option<u64>, Refusal> {
 
 /// Whether the session ends with its host.
 fn is_tied(fields: &Fields) -> Result<bool, Refusal> {
-    let lists: Vec<Vec<String>> = [fields.get::<Option<_>>("Checks")?, fields.get("NodeChecks")?].into_iter().flatten().collect();
+    // Here, `null` is an empty list, and replaces the default.
+    let sent = ["Checks", "NodeChecks"].into_iter().filter(|name| fields.has(name));
+    let lists = sent.map(|name| fields.get::<Vec<String>>(name)).collect::<Result<Vec<_>, _>>()?;
     if fields.is_set("ServiceChecks") || lists.iter().flatten().any(|check| check != HOST_CHECK) {
         return Err(Refusal::bad(format!("in hivemind, a session can depend only on the check {HOST_CHECK}; give it a TTL instead")));
     }
     Ok(lists.is_empty() || lists.iter().any(|list| !list.is_empty()))
 }
 
+/// The host that the name of a node stands for. It may be down.
+fn host_named(view: &View, node: &str) -> Option<NodeName> {
+    names::hosts_of_node(node).find(|name| view.cluster_state.host_by_name(name).is_some())
+}
+
 pub(super) async fn create(request: &Request<'_>) -> Reply {
     let (keys, view, fields) = (request.keys(Right::Write)?, request.view()?, decode::<Fields>(&request.body)?);
     let missing = || Refusal::failed("Missing node registration");
-    let member =
-        fields.text("Node")?.map_or_else(|| view.member(view.node), |name| view.member_by_name(&NodeName::new(&name.to_lowercase()).ok()?));
+    let member = match fields.text("Node")? {
+        Some(name) => host_named(&view, &name).and_then(|name| view.member_by_name(&name)),
+        None => view.member(view.node),
+    };
     let (node, ttl) = (member.ok_or_else(missing)?.name.to_string(), fields.get::<String>("TTL")?);
     let lock_delay = match fields.value("LockDelay").and_then(Value::as_f64) {
         Some(seconds @ 0.0..1_000.0) => Duration::from_secs(seconds as u64),
@@ -91,9 +102,14 @@ pub(super) async fn destroy(request: &Request<'_>, id: &str) -> Reply {
 }
 
 pub(super) async fn list(request: &Request<'_>, reader: &KeyReader, id: Option<&str>, node: Option<&str>) -> Reply {
+    let view = request.view()?;
+    let node = node.map(|node| host_named(&view, node).map_or_else(|| node.to_lowercase(), |host| host.to_string()));
+    // A waiting request must not keep an old view in memory.
+    drop(view);
+    let node = node.as_deref();
     let found = reader.read(request, KeyClient::session_query(id.map(session_id)), &[node]).await?;
     let render = |entries: &[Entry]| {
-        let sessions = entries.iter().map(session_json).filter(|session| node.is_none_or(|node| session["Node"] == node.to_lowercase()));
+        let sessions = entries.iter().map(session_json).filter(|session| node.is_none_or(|node| session["Node"] == node));
         json(&sessions.collect::<Vec<_>>())
     };
     Ok(found.respond(request, render).await)

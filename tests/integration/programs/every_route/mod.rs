@@ -1,6 +1,7 @@
 //! Guarantees that are checked over the lists of all routes, those of Consul included.
 
 mod input;
+mod plain_host;
 mod revocation;
 mod secrets;
 mod waits;
