@@ -126,6 +126,11 @@ pub fn entries(table: impl Display) -> Route {
     Route::new(format!("/api/v1/entries?table={}", encoded(table)))
 }
 
+/// The names of keys and folders in a table, without values.
+pub fn folder(table: impl Display) -> Route {
+    Route::new(format!("/api/v1/folder?table={}", encoded(table)))
+}
+
 /// One key.
 pub fn key(table: impl Display, key: impl Display) -> Route {
     Route::new(format!("/api/v1/kv/{}?table={}", encoded(key), encoded(table)))

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use hivemind_api::key_escape::{stored_prefix, unescape};
 use hivemind_api::model::{DeletedKeys, KeyNames, KeyPage, LeftOut, Permitted};
 use hivemind_client::later::PROTECTED;
-use hivemind_client::percent_encoded;
 use hivemind_client::routes::{self, Route};
 use hivemind_core::printable::Printable;
 use serde_json::json;
@@ -92,8 +91,7 @@ impl Table {
 
     /// The first folders and keys with a prefix. A cluster with older voters refuses this request.
     async fn names_with_prefix(&self, prefix: &str) -> Result<KeyNames, CliError> {
-        let path = format!("/api/v1/folder?table={}&prefix={}", percent_encoded(&self.name), percent_encoded(&stored_prefix(prefix)));
-        self.client.get_current_records(&path).await
+        self.client.get_current_records(&routes::folder(&self.name).with("prefix", stored_prefix(prefix))).await
     }
 
     /// Names what a user may not expect, and asks on a terminal. Scripts have always run the command without a question.
