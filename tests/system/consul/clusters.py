@@ -10,7 +10,7 @@ import socket
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
@@ -99,6 +99,7 @@ class Node:
     port: int
     program: Program = field(init=False)
     http_port: int = field(default_factory=free_port)
+    dns_port: int = 0
 
     def send(self, method: str, path: str, body: object = b"", headers: dict[str, str] | None = None) -> Answer:
         return send(self.port, method, "/v1/" + path, body, headers)
@@ -108,6 +109,15 @@ class Node:
 
     def put(self, path: str, body: object = b"") -> Any:
         return self.send("PUT", path, body).json()
+
+    def resolve(self, question: str) -> tuple[str, list[str]]:
+        """The status and the sorted data of an answer. SRV records have the addresses of their targets, if the answer includes these."""
+        output = run("dig", "@127.0.0.1", "-p", self.dns_port, "+tcp", "+noall", "+comments", "+answer", "+additional", *question.split())
+        records = [line.split() for line in output.splitlines() if line and not line.startswith(";")]
+        addresses = {record[0]: record[4] for record in records if record[3] in ("A", "AAAA")}
+        kinds = (question.split()[1], "CNAME")
+        data = [" ".join(addresses.get(word, word) for word in record[4:]) for record in records if record[3] in kinds]
+        return output.split("status: ")[1].split(",")[0], sorted(data)
 
     def hivemind(self, *arguments: object, **options: Any) -> str:
         return run(PROGRAMS / "hivemind", "--config", self.folder / "node.toml", *arguments, **options).strip()
@@ -149,14 +159,24 @@ class Cluster(contextlib.ExitStack):
         self.callback(program.kill)
         return program
 
-    def add(self, anonymous: str = "write", port: int = 0) -> Node:
-        """The first nodes are voters, and further ones are plain hosts."""
-        name, is_voter = f"n{len(self.nodes) + 1}", len(self.nodes) < self.voters
+    def add(
+        self,
+        anonymous: str = "write",
+        port: int = 0,
+        *,
+        name: str = "",
+        dns: bool = False,
+        meta: dict[str, str] | None = None,
+        own_settings: Sequence[str] = (),
+    ) -> Node:
+        """The first nodes are voters, and further ones are plain hosts. `meta` are its labels. Only hivemind gets `own_settings`."""
+        name, is_voter = name or f"n{len(self.nodes) + 1}", len(self.nodes) < self.voters
         node, peer_port = Node(name, self.folder / name, port or free_port()), free_port() if self.nodes else self.seed
         node.folder.mkdir()
+        node.dns_port = free_port() if dns else 0
         if self.kind == "hivemind":
-            roles = ["--roles", "host,consul_api"] + ["--voter"] * (is_voter and bool(self.nodes))
-            grants = [] if is_voter else ["--grant", "read */*", "--grant", "write global/kv"]
+            roles = ["--roles", "host,consul_api" + ",dns_processor" * dns] + ["--voter"] * (is_voter and bool(self.nodes))
+            grants = [] if is_voter else ["--grant", "read */*", "--grant", "write global/kv", "--grant", "write global/registry"]
             start = ["join", until(lambda: self.nodes[0].hivemind("token", "create", *roles, *grants))] if self.nodes else ["init"]
             addresses = [
                 "--listen",
@@ -166,13 +186,22 @@ class Cluster(contextlib.ExitStack):
                 "--set",
                 f"consul_api.listen=127.0.0.1:{node.port}",
             ]
-            node.hivemind(
-                *start, *roles, *addresses, "--name", name, "--data-dir", node.folder / "data", "--set", f"http.anonymous={anonymous}"
-            )
+            assignments = [f"http.anonymous={anonymous}", *own_settings]
+            if dns:
+                # By itself, a host publishes no loopback address.
+                (node.folder / "hosts").mkdir()
+                (node.folder / "hosts/own.toml").write_text('addresses = ["127.0.0.1"]\n')
+                assignments.append(f"roles.host.folder={node.folder / 'hosts'}")
+                assignments += [f"dns_processor.listen=127.0.0.1:{node.dns_port}", "dns_processor.zones=hive.,consul.,dc1.consul."]
+            if meta:
+                assignments.append("labels=" + ",".join(f"{key}={value}" for key, value in meta.items()))
+            options = [word for assignment in assignments for word in ("--set", assignment)]
+            node.hivemind(*start, *roles, *addresses, "--name", name, "--data-dir", node.folder / "data", *options)
             node.program = self.spawn(name, PROGRAMS / "hivemind-node", "--config", node.folder / "node.toml")
         else:
             settings = {
                 "node_name": name,
+                "node_meta": meta or {},
                 "data_dir": str(node.folder),
                 "bind_addr": "127.0.0.1",
                 "disable_update_check": True,
@@ -180,7 +209,13 @@ class Cluster(contextlib.ExitStack):
                 "bootstrap_expect": self.voters * is_voter,
                 "retry_join": [f"127.0.0.1:{self.seed}"],
                 "retry_interval": "1s",
-                "ports": {"http": node.port, "dns": -1, "serf_lan": peer_port, "serf_wan": free_port(), "server": free_port()},
+                "ports": {
+                    "http": node.port,
+                    "dns": node.dns_port or -1,
+                    "serf_lan": peer_port,
+                    "serf_wan": free_port(),
+                    "server": free_port(),
+                },
                 "check_update_interval": "0s",
                 "performance": {"raft_multiplier": 1},
                 "limits": {"http_max_conns_per_client": 20_000},

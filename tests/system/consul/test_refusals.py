@@ -30,13 +30,15 @@ BAD_INPUT = [
     (f"PUT kv/kept?acquire={UNKNOWN}", b"", 500, "invalid session"),
     ("PUT kv/kept?cas=", b"", 400, "Invalid cas"),
     ("PUT kv/kept", b"x" * 524_289, 413, "too large"),
-    ("PUT kv/" + "k" * 513, b"", 400, "512 bytes"),
+    ("PUT kv/" + "k" * 4_097, b"", 400, "4096 bytes"),
     ("DELETE kv/", b"", 400, "Missing key name"),
     ("PUT txn", [setting(1), setting(600_000)], 413, "too large"),
     ("PUT txn", [setting(2_000_000)], 413, "too large"),
     ("PUT txn", [setting(1)] * 129, 413, "too many operations"),
     ("PUT txn", [setting(1), {"Node": {}}], 400, "only operations of the type KV"),
     ("PUT agent/service/register", with_check(Args=["/bin/true"], Interval="1s"), 400, "runs a program"),
+    ("PUT agent/service/register", with_check(HTTP="tcp://127.0.0.1:1", Interval="1s"), 400, "starts with http://"),
+    ("PUT agent/service/register", with_check(GRPC="127.0.0.1", Interval="1s"), 400, "gRPC with a port"),
     ("PUT agent/service/register", with_check(TTL="9999999999h"), 400, "a year"),
     ("PUT agent/service/register", with_check(HTTP="http://127.0.0.1:1", Interval="1s", Header={"A": ["b\nC:d"]}), 400, "one line"),
     ("PUT agent/service/register", {"Name": "refused", "Tags": ["x" * 200_000]}, 400, "too large"),
@@ -44,6 +46,11 @@ BAD_INPUT = [
     ("GET session/list?filter=Name==a", b"", 400, "cannot have a filter"),
     ("GET catalog/nodes?stale&consistent", b"", 400, "Cannot specify"),
     ("GET catalog/nodes?dc=other", b"", 500, "No path to datacenter"),
+    ("PUT catalog/register", {"Node": "refused"}, 400, "Must provide address"),
+    ("PUT catalog/register", {"Node": "refused", "Address": "10.0.0.256"}, 400, "nor a host name"),
+    ("PUT catalog/register", {"Node": "refused", "Address": "192.0.2.1", "Check": {"Name": "a", "Status": "fine"}}, 400, "check status"),
+    ("PUT catalog/register", {"Node": "refused", "Address": "192.0.2.1", "Check": {"Name": "a", "ServiceID": "b"}}, 500, "Missing service"),
+    ("PUT catalog/deregister", {"Node": "n1"}, 400, "of this cluster"),
     ("GET acl/tokens", b"", 501, "hivemind"),
 ]
 
@@ -54,7 +61,7 @@ def test_bad_input_is_refused_and_changes_nothing(cluster, line, body, status, w
     node.put("kv/kept", 1)
     answer = node.send(*line.split(), body)
     assert answer.status == status and words in answer.text, answer
-    assert node.get("kv/kept?raw") == 1 and "refused" not in node.get("agent/services")
+    assert node.get("kv/kept?raw") == 1 and "refused" not in node.get("agent/services") and node.get("catalog/node/refused") is None
 
 
 def test_a_token_has_the_grants_of_its_credential_and_is_not_logged(cluster):
