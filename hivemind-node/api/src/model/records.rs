@@ -129,7 +129,7 @@ pub struct RecordBatch {
 #[serde(deny_unknown_fields)]
 pub struct NewRecord {
     /// What the record is about. In a table, the key.
-    #[schemars(length(min = 1, max = 512), regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$"))]
+    #[schemars(length(min = 1, max = 4_096), regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$"))]
     pub subject: String,
     /// The content as text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -211,7 +211,7 @@ pub struct Streams {
 #[serde(deny_unknown_fields)]
 pub struct ConsumerBody {
     /// The subjects that it reads, such as `eu.>`. Default: all.
-    #[schemars(length(min = 1, max = 512), regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$"))]
+    #[schemars(length(min = 1, max = 4_096), regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$"))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<String>,
     /// A record that was not settled after this time in seconds is delivered again. Default: 30.

@@ -27,6 +27,8 @@ use crate::terminal::printer::Printer;
 
 /// The maximum number of lines in one request.
 const MAX_LINES: usize = 500;
+/// Each line has the subject in a request. So a request has fewer lines if their subjects would exceed this size.
+const SUBJECT_BYTES: usize = 256 << 10;
 /// Lines that have already arrived are sent together, up to this size. A longer line is sent alone.
 const BATCH_BYTES: usize = 32 << 10;
 
@@ -251,7 +253,7 @@ async fn delete(client: &ApiClient, name: &StreamName, is_confirmed: bool, print
 async fn append(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
     let records = routes::records(stream);
     let write = async |lines: &[Vec<u8>]| client.write::<Written>(request_for(&records, subject, lines)).await.map_err(mention_queue);
-    let (count, last) = send_input("written", write).await?;
+    let (count, last) = send_input("written", subject, write).await?;
     printer.result(&json!({ "count": count, "revision": last.revision }), |_| {
         format!("wrote {count} {} to {stream}, revision {}\n", if count == 1 { "record" } else { "records" }, last.revision)
     })
@@ -273,20 +275,21 @@ async fn queue(client: &ApiClient, stream: &StreamName, subject: &str, printer: 
     let write = async |lines: &[Vec<u8>]| {
         client.write_across_restart::<EventCount>(request_for(&path, subject, lines), has_answered.replace(true)).await
     };
-    let (count, _) = send_input("queued", write).await?;
+    let (count, _) = send_input("queued", subject, write).await?;
     printer.result(&EventCount::new(count as u64), |_| format!("queued {} for {stream}\n", events_text(count as u64)))
 }
 
 /// Sends standard input in batches. Returns the number of lines, and the last response.
-async fn send_input<T>(verb: &str, send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>) -> Result<(usize, T), CliError> {
+async fn send_input<T>(verb: &str, subject: &str, send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>) -> Result<(usize, T), CliError> {
     let mut input = LineReader(BufReader::with_capacity(BATCH_BYTES, tokio::io::stdin()));
     let mut count = 0;
     let mut last = None;
+    let max_lines = MAX_LINES.min(SUBJECT_BYTES / subject.len().max(1));
     loop {
         let explain = move |error: CliError| {
             if count > 0 { error.after(&format!("the first {count} lines were {verb} before this error")) } else { error }
         };
-        let lines = input.next_batch().await.map_err(explain)?;
+        let lines = input.next_batch(max_lines).await.map_err(explain)?;
         if lines.is_empty() {
             return last.map(|last| (count, last)).ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
         }
@@ -316,12 +319,12 @@ struct LineReader(BufReader<Stdin>);
 
 impl LineReader {
     /// Waits for a line, and also returns those that have already arrived. Empty at the end.
-    async fn next_batch(&mut self) -> Result<Vec<Vec<u8>>, CliError> {
+    async fn next_batch(&mut self, max_lines: usize) -> Result<Vec<Vec<u8>>, CliError> {
         let mut lines = Vec::new();
         while let Some(line) = self.next_line().await? {
             let is_long = line.len() > BATCH_BYTES;
             lines.push(line);
-            if is_long || lines.len() >= MAX_LINES || !self.0.buffer().contains(&b'\n') {
+            if is_long || lines.len() >= max_lines || !self.0.buffer().contains(&b'\n') {
                 break;
             }
         }
