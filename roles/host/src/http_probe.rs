@@ -1,14 +1,20 @@
 //! The connections and requests of health checks.
 
-use std::io::ErrorKind;
+use std::error::Error;
+use std::io::{self, ErrorKind};
 
-use hivemind_net::http::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue};
-use hivemind_net::http::{HttpSender, Method, SendError, StatusCode, request};
-use hivemind_sections::catalog::UrlProbe;
-use hivemind_sections::{HealthStatus, ShownUrl};
+use hivemind_net::grpc::{HealthCall, HealthError};
+use hivemind_net::http::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, LOCATION};
+use hivemind_net::http::{HeaderMap, HttpSender, Method, SendError, StatusCode, request};
+use hivemind_sections::catalog::{Redirects, UrlProbe};
+use hivemind_sections::{HealthStatus, Url};
 use tokio::net::TcpStream;
 
 use crate::file::check_url::{CheckUrl, Scheme};
+use crate::redirect;
+
+/// The maximum number of requests of a check that follows redirects, as in Consul.
+const MAX_REQUESTS: usize = 10;
 
 /// Requests the URL of one health check.
 #[derive(Default)]
@@ -17,62 +23,150 @@ pub(crate) struct HttpProbe {
     sender: Option<HttpSender>,
 }
 
+/// The first request of a check, or one after a redirect.
+struct Step {
+    url: CheckUrl,
+    method: Method,
+    headers: HeaderMap,
+    body: String,
+    server_name: Option<String>,
+}
+
+/// What a check needs of an HTTP response.
+struct Response {
+    status: StatusCode,
+    location: Option<HeaderValue>,
+    /// Whether the body contains the expected text, if there is one.
+    has_text: bool,
+}
+
+impl Step {
+    fn first(url: CheckUrl, probe: &UrlProbe) -> Option<Self> {
+        let mut headers = HeaderMap::new();
+        for (name, value) in &probe.headers {
+            headers.insert(name.parse::<HeaderName>().ok()?, HeaderValue::from_bytes(value.as_bytes()).ok()?);
+        }
+        let method = probe.method().parse().ok()?;
+        Some(Step { url, method, headers, body: probe.request_body.clone(), server_name: probe.server_name.clone() })
+    }
+
+    /// The name for which the certificate must be valid. `None` without TLS.
+    fn tls_host(&self) -> Option<&str> {
+        let in_header = self.headers.get(HOST).and_then(|site| site.to_str().ok()).map(|site| Url::without_scheme(site).host());
+        self.url.scheme.is_tls().then(|| self.server_name.as_deref().or(in_header).unwrap_or(self.url.host()))
+    }
+
+    fn follow(&mut self, status: StatusCode, target: CheckUrl) {
+        // Headers may contain passwords. They stay dropped, or another server could choose a request that has them.
+        if !redirect::is_same_server(&self.url, &target) {
+            self.headers.clear();
+            self.server_name = None;
+        }
+        if !matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT) {
+            self.body.clear();
+            if self.method != Method::HEAD {
+                self.method = Method::GET;
+            }
+        }
+        self.url = target;
+    }
+}
+
+impl Response {
+    fn is_redirect(&self) -> bool {
+        matches!(self.status.as_u16(), 301 | 302 | 303 | 307 | 308)
+    }
+
+    fn judge(&self, url: &CheckUrl, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
+        let status = self.status;
+        if status == StatusCode::TOO_MANY_REQUESTS {
+            return Ok((HealthStatus::Warning, format!("{url} answers {status}")));
+        }
+        let is_good = status.is_success() || (status.is_redirection() && probe.redirects == Redirects::Pass);
+        if !is_good {
+            return Err(format!("{url} answers {status}"));
+        }
+        if !self.has_text {
+            return Err(format!("the answer of {url} does not contain `{}`", probe.body.as_deref().unwrap_or_default()));
+        }
+        Ok((HealthStatus::Passing, String::new()))
+    }
+}
+
 impl HttpProbe {
-    /// Sends one request. The error says why the check fails.
+    /// Runs the check once. The error says why it fails.
     pub(crate) async fn run(&mut self, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
-        let target = CheckUrl::parse(&probe.url).ok_or("the URL is not valid")?;
-        let CheckUrl { scheme, address, path } = &target;
-        let stream = connect(address).await?;
-        let url = match scheme {
-            Scheme::Tcp => return Ok((HealthStatus::Passing, String::new())),
-            Scheme::Http => format!("http://{address}{path}"),
-            Scheme::Https => format!("https://{address}{path}"),
-        };
-        // The result is published to all readers of the cluster.
-        let url = ShownUrl::new(&url);
-        match self.send(stream, &target, probe).await.map_err(|error| format!("no valid answer from {url}: {error}"))? {
-            (StatusCode::TOO_MANY_REQUESTS, _) => Ok((HealthStatus::Warning, format!("{url} answers 429 Too Many Requests"))),
-            (status, _) if !status.is_success() && !status.is_redirection() => Err(format!("{url} answers {status}")),
-            (_, false) => Err(format!("the answer of {url} does not contain `{}`", probe.body.as_deref().unwrap_or_default())),
-            (_, true) => Ok((HealthStatus::Passing, String::new())),
+        let url = CheckUrl::parse(&probe.url).ok_or("the URL is not valid")?;
+        let first_step = |url| Step::first(url, probe).ok_or("the method or a header is not valid");
+        match url.scheme {
+            Scheme::Tcp => drop(connect(&url.address).await?),
+            Scheme::Grpc | Scheme::Grpcs => self.run_grpc(first_step(url)?, probe).await?,
+            Scheme::Http | Scheme::Https => return self.run_http(first_step(url)?, probe).await,
+        }
+        Ok((HealthStatus::Passing, String::new()))
+    }
+
+    async fn run_grpc(&mut self, step: Step, probe: &UrlProbe) -> Result<(), String> {
+        let url = &step.url;
+        let call = HealthCall::new(&url.address, url.scheme.is_tls(), &url.path[1..], step.headers.clone());
+        let call = call.map_err(|error| format!("{url}: {error}"))?;
+        let stream = connect(&url.address).await?;
+        match call.send(self.sender(probe), stream, step.tls_host()).await {
+            Err(HealthError::Tls(error)) => Err(format!("no valid answer from {url}: {}", self.tls_failure(&error))),
+            result => result.map_err(|error| format!("{url}: {error}")),
         }
     }
 
-    /// Returns the status of the answer, and whether its body contains the expected text.
-    async fn send(
-        &mut self,
-        stream: TcpStream,
-        CheckUrl { scheme, address, path }: &CheckUrl,
-        probe: &UrlProbe,
-    ) -> Result<(StatusCode, bool), Box<dyn std::error::Error + Send + Sync>> {
-        let sender = self.sender.get_or_insert_with(|| match probe.accepts_any_certificate {
-            true => HttpSender::accepting_any_certificate(),
-            false => HttpSender::default(),
-        });
-        // Each check has a new connection, which shows that the service accepts them.
-        let mut request = request(probe.method().parse()?, address, path).header(CONNECTION, "close").body(String::new())?;
-        if ![Method::GET, Method::HEAD].contains(request.method()) {
-            request.headers_mut().insert(CONTENT_LENGTH, 0.into());
-        }
-        for (name, value) in &probe.headers {
-            request.headers_mut().insert(name.parse::<HeaderName>()?, HeaderValue::from_bytes(value.as_bytes())?);
-        }
-        // The certificate must be valid for the name in the `Host` header.
-        let site = request.headers()[HOST].to_str()?;
-        let host = site.rsplit_once(':').filter(|_| !site.ends_with(']')).map_or(site, |(host, _)| host).trim_matches(['[', ']']);
-        let mut connection = match sender.open(stream, (*scheme == Scheme::Https).then_some(host)).await {
-            Err(SendError::Tls(error)) => {
-                self.sender = None;
-                let advice = if error.kind() == ErrorKind::NotFound { "; to accept any certificate, set check_verify = false" } else { "" };
-                return Err(format!("{error}{advice}").into());
+    async fn run_http(&mut self, mut step: Step, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
+        let first = step.url.clone();
+        for _ in 0..MAX_REQUESTS {
+            let url = &step.url;
+            let stream = connect(&url.address).await?;
+            let response = self.send(stream, &step, probe).await.map_err(|error| format!("no valid answer from {url}: {error}"))?;
+            if probe.redirects != Redirects::Follow || !response.is_redirect() {
+                return response.judge(url, probe);
             }
+            let status = response.status;
+            let target = response.location.and_then(|location| redirect::target(url, location.as_bytes()));
+            let target = target.ok_or_else(|| format!("{url} answers {status} without a location that a check can request"))?;
+            step.follow(status, target);
+        }
+        Err(format!("{first} redirects {MAX_REQUESTS} times in a row"))
+    }
+
+    async fn send(&mut self, stream: TcpStream, step: &Step, probe: &UrlProbe) -> Result<Response, Box<dyn Error + Send + Sync>> {
+        // Each check has a new connection, which shows that the service accepts them.
+        let request = request(step.method.clone(), &step.url.address, &step.url.path).header(CONNECTION, "close");
+        let mut request = request.body(step.body.clone())?;
+        if !step.body.is_empty() || ![Method::GET, Method::HEAD].contains(&step.method) {
+            request.headers_mut().insert(CONTENT_LENGTH, step.body.len().into());
+        }
+        request.headers_mut().extend(step.headers.clone());
+        let mut connection = match self.sender(probe).open(stream, step.tls_host()).await {
+            Err(SendError::Tls(error)) => return Err(self.tls_failure(&error).into()),
             connection => connection?,
         };
         let answer = connection.send(request).await?;
-        match &probe.body {
-            Some(expected) => Ok((answer.status, answer.contains(expected.as_bytes()).await?)),
-            None => Ok((answer.status, true)),
+        let mut response = Response { status: answer.status, location: answer.headers.get(LOCATION).cloned(), has_text: true };
+        let is_last = probe.redirects != Redirects::Follow || !response.is_redirect();
+        if let Some(expected) = probe.body.as_ref().filter(|text| is_last && !text.is_empty()) {
+            response.has_text = answer.contains(expected.as_bytes()).await?;
         }
+        Ok(response)
+    }
+
+    fn sender(&mut self, probe: &UrlProbe) -> &HttpSender {
+        self.sender.get_or_insert_with(|| match probe.accepts_any_certificate {
+            true => HttpSender::accepting_any_certificate(),
+            false => HttpSender::default(),
+        })
+    }
+
+    /// Describes a failed handshake. The next one loads the trusted certificates again.
+    fn tls_failure(&mut self, error: &io::Error) -> String {
+        self.sender = None;
+        let advice = if error.kind() == ErrorKind::NotFound { "; to accept any certificate, set check_verify = false" } else { "" };
+        format!("{error}{advice}")
     }
 }
 

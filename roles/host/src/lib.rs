@@ -23,6 +23,8 @@ mod probe_task;
 mod program_probe;
 #[cfg(feature = "io")]
 mod publisher;
+#[cfg(feature = "io")]
+mod redirect;
 pub mod role;
 #[cfg(feature = "io")]
 mod services;

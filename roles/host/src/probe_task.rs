@@ -79,29 +79,43 @@ fn random_fraction() -> f64 {
 struct State {
     /// `None` before the first result.
     health: Option<Health>,
-    /// The number of results in a row that contradict the status.
-    contradictions: u32,
+    /// The number of failures in a row.
+    failures: u32,
+    /// The number of other results in a row.
+    successes: u32,
+    /// Whether failures have caused the status, so that only enough successes end it.
+    has_failed: bool,
 }
 
 impl State {
     /// Returns the new health if it changed. The first result counts at once.
     fn update(&mut self, check: &CheckSpec, status: HealthStatus, output: &str) -> Option<Health> {
+        let status = if status == HealthStatus::Failing { self.after_failure(check)? } else { self.after_success(check, status)? };
         let health = Health { status, output: short_line(output) };
-        let needed = match self.health.as_ref().map(|health| health.status) {
-            Some(before) if before == status => {
-                self.contradictions = 0;
-                return (self.health.replace(health.clone()).as_ref() != Some(&health)).then_some(health);
-            }
-            Some(HealthStatus::Failing) => check.successes,
-            Some(_) if status == HealthStatus::Failing => check.failures,
-            Some(_) | None => 1,
-        };
-        self.contradictions += 1;
-        if self.contradictions < needed {
+        (self.health.replace(health.clone()).as_ref() != Some(&health)).then_some(health)
+    }
+
+    /// `None`: the health stays as it is.
+    fn after_failure(&mut self, check: &CheckSpec) -> Option<HealthStatus> {
+        self.successes = 0;
+        self.failures = self.failures.saturating_add(1);
+        let status = if self.failures >= check.failures || self.health.as_ref().is_none_or(|last| last.status == HealthStatus::Failing) {
+            HealthStatus::Failing
+        } else if (1..=self.failures).contains(&check.failures_before_warning) {
+            HealthStatus::Warning
+        } else {
             return None;
-        }
-        *self = State { health: Some(health.clone()), contradictions: 0 };
-        Some(health)
+        };
+        self.has_failed = true;
+        Some(status)
+    }
+
+    /// `None`: the health stays as it is.
+    fn after_success(&mut self, check: &CheckSpec, status: HealthStatus) -> Option<HealthStatus> {
+        self.failures = 0;
+        self.successes = self.successes.saturating_add(1);
+        self.has_failed &= self.successes < check.successes;
+        (!self.has_failed).then_some(status)
     }
 }
 
@@ -138,6 +152,19 @@ mod tests {
         };
         assert_eq!(results("-++-+--+---++"), "F.P.......F.P");
         assert_eq!(results("!!+--!---!!"), "W.P..W..F.W");
+    }
+
+    #[test]
+    fn fewer_failures_can_be_a_warning_that_only_enough_successes_end() {
+        use HealthStatus::{Failing, Passing, Warning};
+        let mut check = CheckSpec::default();
+        check.failures_before_warning = 2;
+        check.failures = 3;
+        check.successes = 2;
+        let mut state = State::default();
+        let results = [Passing, Failing, Failing, Passing, Passing, Failing, Failing, Failing];
+        let changes = results.map(|status| state.update(&check, status, "").map(|health| health.status));
+        assert_eq!(changes, [Some(Passing), None, Some(Warning), None, Some(Passing), None, Some(Warning), Some(Failing)]);
     }
 
     #[test]

@@ -188,6 +188,8 @@ fn a_health_check_is_an_http_or_tcp_url_with_numbers_in_range() {
         "tcp://a:0",
         "tcp://:1",
         "tcp://a:1/x",
+        "grpc://a/x",
+        "grpc://a:1/x?y",
         "http://a b/",
         "http://a:x/",
         "http://::1/",
@@ -206,6 +208,11 @@ fn a_health_check_is_an_http_or_tcp_url_with_numbers_in_range() {
     assert_errors!(
         text,
         (5, "service[0].check_body", FileProblem::WrongKindOfCheck { .. }),
+        (6, "service[0].check_verify", FileProblem::WrongKindOfCheck { .. }),
+    );
+    assert_errors!(
+        service("check = \"grpc://a:1\"\ncheck_follow_redirects = true\ncheck_verify = false"),
+        (5, "service[0].check_follow_redirects", FileProblem::WrongKindOfCheck { .. }),
         (6, "service[0].check_verify", FileProblem::WrongKindOfCheck { .. }),
     );
     let text = service("check = \"http://a\"\ncheck_body = 1\ncheck_verify = 0");

@@ -19,14 +19,14 @@ use tokio::time::{sleep, timeout};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running role `host`.
-struct Host {
+pub(crate) struct Host {
     role: Box<dyn AnyApply>,
     registry: ServiceRegistry,
     published: mpsc::Receiver<Vec<Service>>,
 }
 
 impl Host {
-    async fn start(root: &Path) -> Host {
+    pub(crate) async fn start(root: &Path) -> Host {
         let mut settings = RoleSettings::defaults(&(ROLE.settings)());
         settings.set("folder", SettingValue::from(root.join("hosts.d").to_str().expect("UTF-8")));
         let mut role = (ROLE.create)(&settings).expect("valid settings").take_apply().expect("the role has an outer half");
@@ -68,16 +68,16 @@ impl Host {
     }
 
     /// The services that are published next.
-    async fn next(&mut self) -> Vec<Service> {
+    pub(crate) async fn next(&mut self) -> Vec<Service> {
         timeout(TIMEOUT, self.published.recv()).await.expect("something is published").expect("the role runs")
     }
 
-    async fn stop(mut self) {
+    pub(crate) async fn stop(mut self) {
         self.role.stop().await;
     }
 }
 
-fn folder(files: &[(&str, &str)]) -> TempDir {
+pub(crate) fn folder(files: &[(&str, &str)]) -> TempDir {
     let root = tempfile::tempdir().expect("create a temporary folder");
     ["hosts.d", "var"].iter().for_each(|name| fs::create_dir(root.path().join(name)).expect("create a folder"));
     files.iter().for_each(|(name, text)| fs::write(root.path().join("hosts.d").join(name), text).expect("write a file"));

@@ -52,8 +52,10 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
 
     let versions = ["stream", "set", "kv", "--versions", "3"];
     assert!(voter.hivemind(&versions).stderr.contains("needs the feature records-2"));
-    for command in [["kv", "purge", "a"], ["region", "salvage", "global"]] {
-        let refused = voter.hivemind(&command);
+    let (long, deep) = ("k".repeat(513), ["a"; 33].join("/"));
+    let with_long_keys = [&["kv", "set", &long, "1"][..], &["kv", "set", &deep, "1"], &["kv", "show", &long]];
+    for command in [&["kv", "purge", "a"][..], &["region", "salvage", "global"]].into_iter().chain(with_long_keys) {
+        let refused = voter.hivemind(command);
         assert!(refused.status == 1 && refused.stderr.contains("needs the feature records-3"), "{refused:?}");
     }
 
@@ -68,6 +70,11 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
     web.hivemind(&service).success();
     for option in [["--meta", "a=b"], ["--tag", "v1.2"], ["--address", "192.0.2.1"], ["--check", "tcp://127.0.0.1:1"]] {
         let refused = web.hivemind(&[&service[..], &option].concat());
+        assert!(refused.status == 1 && refused.stderr.contains("the feature services-2"), "{refused:?}");
+    }
+
+    for check in [&["grpc://127.0.0.1:1"][..], &["http://127.0.0.1:1", "--check-follow-redirects"]] {
+        let refused = web.hivemind(&[&["service", "create", "shop", "--port", "80", "--check"], check].concat());
         assert!(refused.status == 1 && refused.stderr.contains("the feature services-2"), "{refused:?}");
     }
 

@@ -59,7 +59,7 @@ pub struct ServiceBody {
     #[schemars(length(max = 1_024))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_body: Option<String>,
-    /// Whether to verify the certificate of an `https://` server.
+    /// Whether to verify the certificate of an `https://` or `grpcs://` server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_verify: Option<bool>,
 }
@@ -77,7 +77,7 @@ pub struct ServiceRegistration {
     #[schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS")))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_method: Option<String>,
-    /// The request headers of an HTTP check. `Host` is also the name in the TLS handshake.
+    /// The request headers of an HTTP or gRPC check. `Host` is also the name in the TLS handshake.
     #[schemars(extend(
         "maxProperties" = 32,
         "propertyNames" = { "pattern": "^[A-Za-z0-9_-]+$" },
@@ -85,6 +85,13 @@ pub struct ServiceRegistration {
     ))]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub check_headers: BTreeMap<String, String>,
+    /// The body of the request of an HTTP check. At most 16 KiB.
+    #[schemars(length(max = 16_384))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_request_body: Option<String>,
+    /// Whether an HTTP check follows redirects, and passes only with a status from 200 to 299. Default: a redirect passes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_follow_redirects: Option<bool>,
     /// Several checks, instead of `check` or `check_ttl`. Each is a URL, or the longest time between two reports in seconds: `30s`.
     #[schemars(inner(regex(pattern = listed_check_pattern())))]
     #[serde(default, deserialize_with = "listed_checks", skip_serializing_if = "Vec::is_empty")]
@@ -175,14 +182,14 @@ pub struct InstanceRegistration {
     #[schemars(length(max = 1_024))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_body: Option<String>,
-    /// Whether to verify the certificate of an `https://` server.
+    /// Whether to verify the certificate of an `https://` or `grpcs://` server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_verify: Option<bool>,
     /// The method of an HTTP check. Default: GET.
     #[schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS")))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_method: Option<String>,
-    /// The request headers of an HTTP check. `Host` is also the name in the TLS handshake.
+    /// The request headers of an HTTP or gRPC check. `Host` is also the name in the TLS handshake.
     #[schemars(extend(
         "maxProperties" = 32,
         "propertyNames" = { "pattern": "^[A-Za-z0-9_-]+$" },
@@ -190,13 +197,20 @@ pub struct InstanceRegistration {
     ))]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub check_headers: BTreeMap<String, String>,
+    /// The body of the request of an HTTP check. At most 16 KiB.
+    #[schemars(length(max = 16_384))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_request_body: Option<String>,
+    /// Whether an HTTP check follows redirects, and passes only with a status from 200 to 299. Default: a redirect passes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_follow_redirects: Option<bool>,
 }
 
 /// What a health check does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(untagged)]
 pub enum ServiceCheck {
-    /// Connects to this URL: `http://`, `https://` or `tcp://`.
+    /// Connects to this URL: `http://`, `https://`, `grpc://`, `grpcs://` or `tcp://`.
     Url(String),
     /// Runs this program with these arguments. Only root, the daemon's user, and clients that `roles.host.allow_exec` permits may add it.
     Program(Vec<String>),

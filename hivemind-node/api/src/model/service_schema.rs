@@ -5,7 +5,11 @@ use serde_json::{Value, json};
 const PORT: &str = ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 
 const TIMING: &[&str] = &["check_interval", "check_timeout", "check_failures", "check_successes"];
-const HTTP: &[&str] = &["check_body", "check_method", "check_headers", "check_verify"];
+const HTTP: &[&str] = &["check_body", "check_method", "check_request_body", "check_follow_redirects", "check_headers", "check_verify"];
+/// The options of HTTP that a gRPC check cannot have.
+const ONLY_HTTP: &[&str] = HTTP.split_at(4).0;
+/// The name of a gRPC service, with its slash.
+const GRPC_SERVICE: &str = r#"(/[!"$->@-~]*)?"#;
 
 /// The unspecified, multicast, broadcast and IPv4-mapped addresses.
 pub(super) const UNUSABLE_ADDRESS: &str = r"^([0:.]*$|2(2[4-9]|3[0-9])[0-9.]*$|255\.255\.255\.255$|[Ff]{2}[0-9A-Fa-f]{2}:|[0:]+[Ff]{4}:)";
@@ -35,7 +39,7 @@ pub(super) fn address_pattern() -> String {
 }
 
 pub(super) fn listed_check_pattern() -> String {
-    format!("^([1-9][0-9]{{0,4}}s|tcp://{0}{PORT}|https?://{0}({PORT})?([/?][!-~]*)?)$", host_pattern())
+    format!("^([1-9][0-9]{{0,4}}s|tcp://{0}{PORT}|grpcs?://{0}{PORT}{GRPC_SERVICE}|https?://{0}({PORT})?([/?][!-~]*)?)$", host_pattern())
 }
 
 pub(super) fn program() -> Value {
@@ -45,6 +49,10 @@ pub(super) fn program() -> Value {
 
 fn url(scheme: &str) -> Value {
     json!({ "type": "string", "pattern": format!("^{scheme}://{}({PORT})?([/?][!-~]*)?$", host_pattern()) })
+}
+
+fn grpc_url(scheme: &str) -> Value {
+    json!({ "type": "string", "pattern": format!("^{scheme}://{}{PORT}{GRPC_SERVICE}$", host_pattern()) })
 }
 
 fn with(field: &str, value: Value) -> Value {
@@ -62,8 +70,8 @@ fn without(mut schema: Value, fields: &[&str]) -> Value {
     schema
 }
 
-/// The valid options of HTTP. `having` returns the schema of a service that has a check with this URL.
-fn http_kinds(having: impl Fn(Value) -> Value) -> [Value; 4] {
+/// The valid options of HTTP and gRPC. `having` returns the schema of a service that has a check with this URL.
+fn http_kinds(having: impl Fn(Value) -> Value) -> [Value; 6] {
     // The answer to HEAD has no body.
     let with_body = |mut schema: Value| {
         schema["properties"]["check_method"] = json!({ "pattern": in_any_case("GET|POST|PUT|PATCH|DELETE|OPTIONS") });
@@ -74,10 +82,12 @@ fn http_kinds(having: impl Fn(Value) -> Value) -> [Value; 4] {
         without(having(url("https")), &["check_body"]),
         with_body(without(having(url("http")), &["check_verify"])),
         with_body(having(url("https"))),
+        without(having(grpc_url("grpc")), &[ONLY_HTTP, &["check_verify"]].concat()),
+        without(having(grpc_url("grpcs")), ONLY_HTTP),
     ]
 }
 
-fn lists_with_http() -> [Value; 4] {
+fn lists_with_http() -> [Value; 6] {
     http_kinds(|url| with("checks", json!({ "minItems": 1, "contains": url })))
 }
 

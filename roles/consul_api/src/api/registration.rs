@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_client::ClientError;
-use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, RegistryHost, ServiceEntry, Target, UrlProbe};
-use hivemind_sections::{Health, HealthStatus, WhenAllFail};
+use hivemind_sections::catalog::{
+    Change, ChangeRequest, CheckKey, CheckSpec, Probe, Redirects, RegistryHost, ServiceEntry, Target, UrlProbe,
+};
+use hivemind_sections::{Health, HealthStatus, Url, WhenAllFail};
 use hivemind_types::wire::access::Label;
 use hivemind_types::wire::command::{Command, Outcome};
 use hivemind_types::wire::feature::{SERVICES_2, SESSIONS};
@@ -44,7 +46,7 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
     Ok(Response::default())
 }
 
-fn status(fields: &Fields) -> Result<Option<HealthStatus>, Refusal> {
+pub(super) fn status(fields: &Fields) -> Result<Option<HealthStatus>, Refusal> {
     let find = |name: String| {
         [HealthStatus::Passing, HealthStatus::Warning, HealthStatus::Failing].into_iter().find(|status| status_name(*status) == name)
     };
@@ -58,20 +60,17 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
     if ["Args", "ScriptArgs", "Script", "DockerContainerID"].iter().any(|name| fields.is_set(name)) {
         return Err(Refusal::bad("Scripts are disabled: this API never accepts a check that runs a program; write it to a host file"));
     }
-    if let Some(name) =
-        ["GRPC", "UDP", "H2PING", "OSService", "AliasNode", "AliasService", "Body", "TCPUseTLS"].iter().find(|name| fields.is_set(name))
-    {
-        return Err(Refusal::bad(format!("Invalid check: this API has no checks with {name}; use TTL, TCP, or HTTP without a body")));
+    if let Some(name) = ["UDP", "H2PING", "OSService", "AliasNode", "AliasService", "TCPUseTLS"].iter().find(|name| fields.is_set(name)) {
+        return Err(Refusal::bad(format!("Invalid check: this API has no checks with {name}; use TTL, TCP, HTTP or GRPC")));
     }
-    if fields.is_set("HTTP") && fields.is_set("TCP") {
-        return Err(Refusal::bad("Invalid check: give HTTP or TCP; for both, register two checks"));
+    if ["HTTP", "TCP", "GRPC"].iter().filter(|name| fields.is_set(name)).count() > 1 {
+        return Err(Refusal::bad("Invalid check: give one of HTTP, TCP and GRPC; for several, register several checks"));
     }
     let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
-    let tcp = fields.text("TCP")?.map(|address| format!("tcp://{}{address}", if address.starts_with(':') { "localhost" } else { "" }));
-    let (probe, interval) = match (fields.text("HTTP")?.or(tcp), time("Interval")?, time("TTL")?) {
-        (Some(url), Some(interval), None) => (Probe::Url(url_probe(fields, url)?), interval),
+    let (probe, interval) = match (url_probe(fields)?, time("Interval")?, time("TTL")?) {
+        (Some(probe), Some(interval), None) => (Probe::Url(probe), interval),
         (None, None, Some(ttl)) => (Probe::Report, ttl),
-        _ => return Err(Refusal::bad("Invalid check: give a TTL, or an Interval with HTTP or TCP")),
+        _ => return Err(Refusal::bad("Invalid check: give a TTL, or an Interval with HTTP, TCP or GRPC")),
     };
     let mut check = CheckSpec::default();
     check.name = name;
@@ -80,6 +79,7 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
     check.interval = interval;
     check.timeout = time("Timeout")?.unwrap_or(Duration::from_secs(10));
     check.failures = fields.get("FailuresBeforeCritical")?;
+    check.failures_before_warning = fields.get("FailuresBeforeWarning")?;
     check.successes = fields.get("SuccessBeforePassing")?;
     check.first_status = status(fields)?;
     // As in Consul: a service that starts slowly must not be removed.
@@ -87,17 +87,40 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
     Ok(Box::new(check))
 }
 
-fn url_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
+/// `None` if the check connects to nothing.
+fn url_probe(fields: &Fields) -> Result<Option<UrlProbe>, Refusal> {
+    let with_scheme = |scheme, address: String| format!("{scheme}://{}{address}", if address.starts_with(':') { "localhost" } else { "" });
+    let mut probe = match (fields.text("HTTP")?, fields.text("GRPC")?, fields.text("TCP")?) {
+        (Some(url), ..) => http_probe(fields, url)?,
+        (_, Some(target), _) => UrlProbe::new(with_scheme(if fields.get("GRPCUseTLS")? { "grpcs" } else { "grpc" }, target)),
+        (.., Some(address)) => UrlProbe::new(with_scheme("tcp", address)),
+        (None, None, None) => return Ok(None),
+    };
+    probe.server_name = fields.text("TLSServerName")?.or(probe.server_name);
+    probe.accepts_any_certificate = fields.get("TLSSkipVerify")?;
+    Ok(Some(probe))
+}
+
+fn http_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
+    // Another scheme would make it another kind of check, which passes without the page.
+    if !["http://", "https://"].iter().any(|scheme| url.starts_with(scheme)) {
+        return Err(Refusal::bad("Invalid check: HTTP needs a URL that starts with http:// or https://"));
+    }
     let headers = fields.get::<BTreeMap<String, Vec<String>>>("Header")?.into_iter().map(|(name, values)| (name, values.join(", ")));
     let mut probe = UrlProbe::new(url);
     probe.method = fields.text("Method")?.map(|method| method.to_uppercase());
-    probe.headers = fields.text("TLSServerName")?.map(|name| ("Host".to_owned(), name)).into_iter().chain(headers).collect();
-    probe.accepts_any_certificate = fields.get("TLSSkipVerify")?;
+    probe.headers = headers.collect();
+    probe.request_body = fields.get("Body")?;
+    probe.redirects = if fields.get("DisableRedirects")? { Redirects::Fail } else { Redirects::Follow };
+    // For Consul, this header does not change the name that the certificate must have.
+    if probe.headers.keys().any(|name| name.eq_ignore_ascii_case("host")) {
+        probe.server_name = Some(Url::split(&probe.url).host().to_owned());
+    }
     Ok(probe)
 }
 
 /// What only this API returns. See [`super::objects::service`].
-fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
+pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
     let mut extra = Map::new();
     if let Some(weights) = fields.get::<Option<Fields>>("Weights")?.filter(|_| fields.is_set("Weights")) {
         let passing = Some(weights.get::<u16>("Passing")?)

@@ -1,6 +1,6 @@
 //! The options of an HTTP check.
 
-use hivemind_sections::catalog::UrlProbe;
+use hivemind_sections::catalog::{Redirects, UrlProbe};
 use toml::de::DeValue;
 
 use super::error::FileProblem;
@@ -17,12 +17,15 @@ const FRAMING_HEADERS: [&str; 2] = ["content-length", "transfer-encoding"];
 
 /// Maximum size of `check_body`, in bytes.
 const MAX_BODY: usize = 1024;
+/// Maximum size of `check_request_body`, in bytes.
+const MAX_REQUEST_BODY: usize = 16 << 10;
 
-/// Whether the method is known, and each header would be valid in a host file.
+/// Whether the method is known, and the body and each header would be valid in a host file.
 #[cfg(feature = "io")]
 pub(crate) fn is_valid(probe: &UrlProbe) -> bool {
     let is_header = |(name, value): (&String, &String)| is_name(name) && !is_framing(name) && is_value(name, value);
-    METHODS.contains(&probe.method()) && probe.headers.len() <= MAX_HEADERS && probe.headers.iter().all(is_header)
+    let has_valid_headers = probe.headers.len() <= MAX_HEADERS && probe.headers.iter().all(is_header);
+    METHODS.contains(&probe.method()) && has_valid_headers && probe.request_body.len() <= MAX_REQUEST_BODY
 }
 
 /// Reads the options, as a probe without a URL. Invalid ones are errors, and are left out.
@@ -32,6 +35,13 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> UrlProbe 
     let headers = table.optional("check_headers").map(|field| read_headers(&field, errors)).unwrap_or_default();
     probe.headers = headers.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     probe.body = table.optional("check_body").and_then(|field| field.text(MAX_BODY, "`check_body = \"ready\"`", errors));
+    if let Some(field) = table.optional("check_request_body") {
+        probe.request_body = field.text(MAX_REQUEST_BODY, "`check_request_body = \"{}\"`", errors).unwrap_or_default();
+    }
+    let follows = table.optional("check_follow_redirects").and_then(|field| field.boolean("`check_follow_redirects = true`", errors));
+    if follows == Some(true) {
+        probe.redirects = Redirects::Follow;
+    }
     if probe.method() == "HEAD" && probe.body.is_some() {
         table.error("check_body", FileProblem::WrongKindOfCheck { expected: "methods whose answers have a body" }, errors);
     }

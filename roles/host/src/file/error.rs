@@ -137,7 +137,9 @@ pub enum FileProblem {
     #[error("the service `{name}` on port {port} appears twice; remove one of the two")]
     DuplicateService { name: String, port: u16 },
     /// The health check of a service is not a supported URL.
-    #[error("`{url}` is not a health check; write it like \"http://127.0.0.1:8080/health\" or \"tcp://127.0.0.1:5432\"")]
+    #[error(
+        "`{url}` is not a health check; write it like \"http://127.0.0.1:8080/health\", \"grpc://127.0.0.1:9000/SERVICE\" or \"tcp://127.0.0.1:5432\""
+    )]
     InvalidCheck { url: String },
     /// The health check is not a command.
     #[error("a command begins with the absolute path of a program; write `check = [\"/usr/local/bin/check-web\", \"8080\"]`")]

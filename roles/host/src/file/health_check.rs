@@ -14,7 +14,7 @@ use super::error_list::ErrorList;
 use super::table_reader::{Field, TableReader};
 
 /// The keys of a service that belong to its health check.
-pub(crate) const KEYS: [&str; 11] = [
+pub(crate) const KEYS: [&str; 13] = [
     "check",
     "checks",
     "check_ttl",
@@ -26,7 +26,11 @@ pub(crate) const KEYS: [&str; 11] = [
     "check_verify",
     "check_method",
     "check_headers",
+    "check_request_body",
+    "check_follow_redirects",
 ];
+/// Those that no gRPC check has.
+const HTTP_KEYS: [&str; 4] = ["check_body", "check_method", "check_request_body", "check_follow_redirects"];
 const EXAMPLE: &str = "`check = \"http://127.0.0.1:8080/health\"`";
 const COMMAND_EXAMPLE: &str = "`check = [\"/usr/local/bin/check-web\", \"8080\"]`";
 const LIST_EXAMPLE: &str = "`checks = [\"tcp://127.0.0.1:8080\", \"30 s\"]`";
@@ -136,7 +140,7 @@ fn read_command(field: &Field<'_>, errors: &mut ErrorList) -> Option<Vec<String>
     (errors.len() == errors_before).then_some(command)
 }
 
-/// Gives the options of HTTP to the checks that can have them. An option that no check can have is an error.
+/// Gives the options of HTTP and gRPC to the checks that can have them. An option that no check can have is an error.
 fn add_http_options(table: &TableReader<'_>, checks: &mut [(CheckKey, CheckSpec)], errors: &mut ErrorList) {
     let mut probes = Vec::new();
     for (_, check) in checks {
@@ -147,11 +151,14 @@ fn add_http_options(table: &TableReader<'_>, checks: &mut [(CheckKey, CheckSpec)
         }
     }
     let verify = table.optional("check_verify").and_then(|field| field.boolean("`check_verify = false`", errors));
-    if verify.is_some() && probes.iter().all(|(scheme, _)| *scheme != Scheme::Https) {
-        refuse(table, ["check_verify"], "`https://` checks", errors);
+    if verify.is_some() && probes.iter().all(|(scheme, _)| !scheme.is_tls()) {
+        refuse(table, ["check_verify"], "`https://` and `grpcs://` checks", errors);
+    }
+    if probes.iter().all(|(scheme, _)| !scheme.is_http()) {
+        refuse(table, HTTP_KEYS, "`http://` and `https://` checks", errors);
     }
     if probes.is_empty() {
-        refuse(table, ["check_body", "check_method", "check_headers"], "`http://` and `https://` checks", errors);
+        refuse(table, ["check_headers"], "HTTP and gRPC checks", errors);
         return;
     }
     let mut options = check_request::read(table, errors);

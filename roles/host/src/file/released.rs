@@ -79,7 +79,7 @@ pub struct HealthCheck {
 pub enum CheckTarget {
     /// The answer to a request has a status from 200 to 399, and contains the expected text. Status 429 is a warning.
     Http(HttpTarget),
-    /// The connection is accepted.
+    /// The connection is accepted. A gRPC check has this shape too, which says only a part of it.
     Tcp {
         /// `host:port`.
         address: String,
@@ -176,7 +176,7 @@ impl CheckTarget {
     fn of(probe: &UrlProbe) -> Option<Self> {
         let CheckUrl { scheme, address, mut path } = CheckUrl::parse(&probe.url)?;
         let tls = match scheme {
-            Scheme::Tcp => return Some(CheckTarget::Tcp { address }),
+            Scheme::Tcp | Scheme::Grpc | Scheme::Grpcs => return Some(CheckTarget::Tcp { address }),
             Scheme::Http => None,
             Scheme::Https if probe.accepts_any_certificate => Some(Verification::Off),
             Scheme::Https => Some(Verification::SystemRoots),

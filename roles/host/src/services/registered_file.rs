@@ -22,7 +22,7 @@ const QUOTED_ERRORS: usize = 3;
 /// The size of a host file that 0.1.1 accepts.
 const RELEASED_SIZE: usize = 64 << 10;
 /// The keys of a service that 0.1.1 does not know.
-const NEW_KEYS: [&str; 3] = ["address", "meta", "checks"];
+const NEW_KEYS: [&str; 5] = ["address", "meta", "checks", "check_request_body", "check_follow_redirects"];
 
 /// The content of the file. The tables are those of any host file.
 #[derive(Debug, Default, Serialize, Deserialize)]

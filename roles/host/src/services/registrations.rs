@@ -81,9 +81,9 @@ pub(super) fn validate_check(key: &CheckKey, check: &CheckSpec) -> Result<(), Se
     }
     match &check.probe {
         Probe::Url(probe) => match CheckUrl::parse(&probe.url) {
-            None => needs("a URL without a password, such as http://127.0.0.1:8080/health, or a TCP address with a port"),
+            None => needs("a URL without a password, such as http://127.0.0.1:8080/health, or an address of TCP or gRPC with a port"),
             Some(url) if url.scheme != Scheme::Tcp && !check_request::is_valid(probe) => {
-                needs("a usual method, and at most 32 headers of one line")
+                needs("a usual method, at most 32 headers of one line, and a body of at most 16 KiB")
             }
             Some(_) => Ok(()),
         },

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
-use hivemind_sections::catalog::{CheckKey, ServiceKey};
+use hivemind_sections::catalog::{CheckKey, Probe, Redirects, ServiceKey};
 use hivemind_sections::{CheckDefinition, Health, Instance, ServiceRequestError};
 use hivemind_types::ids::Digest256;
 use hivemind_types::keys::hash;
@@ -33,7 +33,7 @@ const LAST_VALID_FILE: &str = "host-last-valid.json";
 struct InstancesFile {
     instances: BTreeMap<String, Instance>,
     checks: BTreeMap<String, CheckDefinition>,
-    /// Missing if the other fields say all. It needs the feature `services-2`, which raises the format of the data folder.
+    /// Missing if the other fields say all. 0.1.1 ignores it. See [`has_only_released_options`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     model: Option<ServiceDefinitions>,
 }
@@ -56,9 +56,18 @@ impl InstancesFile {
     }
 }
 
-/// Whether 0.1.1 can read all about these instances with an id.
+/// Whether 0.1.1 can run these instances with an id. Others need the feature `services-2`, which raises the format of the data folder.
 pub(super) fn has_only_released_options(services: &ServiceDefinitions) -> bool {
-    InstancesFile::new(services).model.is_none()
+    let mut services = services.clone();
+    // 0.1.1 has accepted these options on Consul's port, so they must also work during an upgrade.
+    for (_, check) in &mut services.checks {
+        check.failures_before_warning = 0;
+        if let Probe::Url(probe) = &mut check.probe {
+            probe.redirects = Redirects::Pass;
+            probe.server_name = None;
+        }
+    }
+    !services.checks.iter().any(|(_, check)| check.is_grpc()) && InstancesFile::new(&services).model.is_none()
 }
 
 /// The content of [`STATE_FILE`], and of [`REPORTS_FILE`].

@@ -64,16 +64,21 @@ impl HttpSender {
     /// Prepares a connection for requests. With `tls_host`, a name or an IP address without brackets, it uses TLS.
     pub async fn open(&self, stream: TcpStream, tls_host: Option<&str>) -> Result<Connection, SendError> {
         Ok(match tls_host {
-            Some(host) => self.start_http(self.start_tls(stream, host).await.map_err(SendError::Tls)?).await?,
+            Some(host) => self.start_http(self.start_tls(stream, host, None).await.map_err(SendError::Tls)?).await?,
             None => self.start_http(stream).await?,
         })
     }
 
-    async fn start_tls(&self, stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
+    /// `protocol` is the one that the handshake offers (ALPN).
+    pub(crate) async fn start_tls(&self, stream: TcpStream, host: &str, protocol: Option<&[u8]>) -> io::Result<TlsStream<TcpStream>> {
         let accepts_any = self.accepts_any_certificate;
         let config = self.tls.get_or_try_init(|| async { spawn_blocking(move || tls::client_config(accepts_any)).await? }).await?;
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        TlsConnector::from(Arc::clone(config)).connect(name, stream).await.map_err(tls::describe)
+        let mut config = Arc::clone(config);
+        if let Some(protocol) = protocol {
+            Arc::make_mut(&mut config).alpn_protocols = vec![protocol.to_vec()];
+        }
+        TlsConnector::from(config).connect(name, stream).await.map_err(tls::describe)
     }
 
     async fn start_http(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> hyper::Result<Connection> {

@@ -3,6 +3,8 @@
 mod connect;
 mod fair_slot_pool;
 #[cfg(feature = "http")]
+pub mod grpc;
+#[cfg(feature = "http")]
 pub mod http;
 mod ipv4_fallback;
 mod listener;

@@ -25,6 +25,8 @@ pub struct CheckSpec {
     pub timeout: Duration,
     /// The number of failures in a row after which it fails.
     pub failures: u32,
+    /// A lower number of failures in a row after which it is a warning. 0: it passes until it fails.
+    pub failures_before_warning: u32,
     /// The number of successes in a row after which it no longer fails.
     pub successes: u32,
     /// The status before the first result. `None`: the host publishes the instance only with that result.
@@ -46,12 +48,12 @@ pub enum Probe {
     Program(Vec<String>),
 }
 
-/// A connection that a check makes. A `tcp://` URL uses no other field.
+/// A connection that a check makes. A `tcp://` URL uses no other field, and one of gRPC only those for headers and TLS.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct UrlProbe {
-    /// A URL with `http://`, `https://` or `tcp://`.
+    /// A URL with `http://`, `https://`, `grpc://`, `grpcs://` or `tcp://`.
     pub url: String,
     /// The method of the request. Default: GET.
     pub method: Option<String>,
@@ -61,6 +63,25 @@ pub struct UrlProbe {
     pub body: Option<String>,
     /// Whether it accepts any certificate.
     pub accepts_any_certificate: bool,
+    /// The name for which the certificate must be valid. Default: that in the header `Host`, or else in the URL.
+    pub server_name: Option<String>,
+    /// The body of the request.
+    pub request_body: String,
+    /// What an answer with a status from 300 to 399 means.
+    pub redirects: Redirects,
+}
+
+/// What an HTTP check does with a redirect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Redirects {
+    /// The check passes.
+    #[default]
+    Pass,
+    /// The check follows it, and the last answer decides.
+    Follow,
+    /// The check fails.
+    Fail,
 }
 
 impl UrlProbe {
@@ -84,7 +105,7 @@ pub struct CheckState {
     pub notes: String,
     /// The id of its instance. Empty: it counts for all instances with an id.
     pub instance: String,
-    /// `http`, `tcp`, `script` or `ttl`.
+    /// `http`, `grpc`, `tcp`, `script` or `ttl`.
     pub kind: String,
     /// The last result.
     pub health: Health,
@@ -96,11 +117,17 @@ impl CheckSpec {
         format!("Service '{service}' check")
     }
 
+    /// Whether it calls the health service of a gRPC server.
+    pub fn is_grpc(&self) -> bool {
+        matches!(&self.probe, Probe::Url(probe) if probe.url.starts_with("grpc"))
+    }
+
     /// What the host publishes about it. See [`CheckState::instance`].
     pub fn state(&self, instance: String, health: Health) -> CheckState {
         let kind = match &self.probe {
             Probe::Report => "ttl",
             Probe::Url(probe) if probe.url.starts_with("tcp") => "tcp",
+            Probe::Url(_) if self.is_grpc() => "grpc",
             Probe::Url(_) => "http",
             Probe::Program(_) => "script",
         };

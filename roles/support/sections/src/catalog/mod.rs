@@ -16,7 +16,7 @@ mod registry_host;
 mod selector;
 
 pub use change::{Change, ChangeRequest, ChangeResponse, Requester, ServiceRequestError, Target};
-pub use check::{CheckSpec, CheckState, Probe, UrlProbe};
+pub use check::{CheckSpec, CheckState, Probe, Redirects, UrlProbe};
 pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};
 pub use host::{CatalogHost, CatalogInstance, Readiness, name_of_address};
 pub use host_services::HostServices;

@@ -113,7 +113,7 @@ impl From<InstanceList> for HostServices {
 impl From<CheckDefinition> for CheckSpec {
     fn from(check: CheckDefinition) -> Self {
         let CheckDefinition { url, method, headers, accepts_any_certificate, .. } = check;
-        let probe = UrlProbe { url, method, headers, body: None, accepts_any_certificate };
+        let probe = UrlProbe { url, method, headers, accepts_any_certificate, ..UrlProbe::default() };
         CheckSpec {
             name: check.name,
             notes: check.notes,
@@ -121,6 +121,7 @@ impl From<CheckDefinition> for CheckSpec {
             interval: check.interval,
             timeout: check.timeout.unwrap_or(Duration::from_secs(10)),
             failures: check.failures,
+            failures_before_warning: 0,
             successes: check.successes,
             first_status: check.first_status.or(Some(HealthStatus::Failing)),
             remove_after: check.remove_after,
@@ -132,10 +133,14 @@ impl CheckDefinition {
     /// A check of the catalog in this shape. A check with a program then waits for reports, and so fails.
     pub fn of(key: &CheckKey, check: &CheckSpec) -> Self {
         let CheckSpec { name, notes, probe, interval, timeout, failures, successes, first_status, remove_after, .. } = check.clone();
-        let UrlProbe { url, method, headers, accepts_any_certificate, .. } = match probe {
+        let UrlProbe { url, method, mut headers, accepts_any_certificate, server_name, .. } = match probe {
             Probe::Url(probe) => probe,
             Probe::Report | Probe::Program(_) => UrlProbe::default(),
         };
+        // This shape has the name for the certificate only in that header.
+        if !headers.keys().any(|name| name.eq_ignore_ascii_case("host")) {
+            headers.extend(server_name.map(|name| ("Host".to_owned(), name)));
+        }
         let instance = key.instance();
         let timeout = Some(timeout);
         CheckDefinition {
