@@ -54,12 +54,8 @@ class MovingSite(contextlib.ExitStack):
     def start_host(self, anonymous):
         self.voter, self.admin = self.cluster.nodes[0], self.cluster.folder / "admin"
         self.admin.write_text(self.voter.hivemind("credential", "create", "mover", "--right", "admin"))
-        self.host_files = self.cluster.folder / "hosts.d"
-        self.host_files.mkdir()
-        # A host publishes an address on loopback only if a file names it.
-        (self.host_files / "own.toml").write_text('addresses = ["127.0.0.1"]')
-        settings = ["consul_api.datacenter=fra1", f"host.folder={self.host_files}"]
-        self.host = self.cluster.add(anonymous, self.consul.port, name="web1", dns=True, own_settings=settings)
+        self.host = self.cluster.add(anonymous, self.consul.port, name="web1", dns=True, own_settings=["consul_api.datacenter=fra1"])
+        self.host_files = self.host.folder / "hosts"
         self.host.program.kill()
         file = self.host.folder / "node.toml"
         file.write_text(file.read_text().replace("dc1.consul.", "fra1.consul."))

@@ -115,6 +115,7 @@ def fill(site):
         session = site.call("PUT", "session/create", {"Name": behavior, "Behavior": behavior, "Checks": []})["ID"]
         assert site.call("PUT", f"kv/{key}?acquire={session}", b"holder")
     until(lambda: all(site.consul.resolve(f"{name}.service.consul A")[1] for name in ["web", "worker", "vault", "retired"]))
+    until(lambda: site.call("GET", "catalog/node/web1.example.org")["Services"].keys() >= site.call("GET", "agent/services").keys())
     until(lambda: len(site.call("GET", "acl/tokens")) == len(site.tokens) + 3)
 
 
@@ -278,6 +279,12 @@ def test_a_repetition_copies_changes_in_consul_and_keeps_those_here(site):
     until(lambda: not any(name in site.hivemind("services") for name in ["smtp", "spare"]))
 
 
+def has_answer(site, question, expected):
+    found = site.host.resolve(question)[1]
+    assert found == expected, (question, found, expected)
+    return True
+
+
 def test_afterwards_programs_work_with_their_tokens_and_names_have_the_same_answers(site):
     names = [name for (kind, name), (verdict, _) in site.lines().items() if kind == "dns" and verdict == "same"]
     questions = [f"{name} {'SRV' if name.startswith('_') else 'A'}" for name in names]
@@ -290,7 +297,7 @@ def test_afterwards_programs_work_with_their_tokens_and_names_have_the_same_answ
 
     site.switch()
     for question, answer in answers.items():
-        until(lambda question=question, answer=answer: site.host.resolve(question)[1] == answer)
+        until(lambda question=question, answer=answer: has_answer(site, question, answer))
     (deep,) = site.host.send("GET", f"kv/{DEEP_KEY}", headers={"X-Consul-Token": secrets["vault"]}).json()
     assert (base64.b64decode(deep["Value"]), deep["Flags"]) == (KEYS[DEEP_KEY], 2**64 - 1)
     allowed_here = {request for request in requests if site.status(secrets[request[0]], *request[1:]) == 200}

@@ -120,10 +120,11 @@ pub(super) fn forecasts(site: &Site, cluster: &Cluster, gaps: &Gaps) -> BTreeMap
     for forecast in all.values_mut() {
         let addresses = forecast.answer.iter().filter(|record| !record.starts_with("SRV"));
         if addresses.count() > 1 && forecast.answer.iter().any(|record| record.starts_with("CNAME")) {
-            forecast.add_reason("Not all its instances have IP addresses: hivemind prefers those, and Consul takes turns".to_owned(), true);
+            forecast
+                .add_reason("Some instances have only a host name; hivemind prefers IP addresses, and Consul takes turns".to_owned(), true);
         }
     }
-    all.extend(site.nodes.iter().filter_map(|node| Some((format!("{}.node", names::dns_part(&node.name)?), of_node(node, cluster)))));
+    all.extend(site.nodes.iter().filter_map(|node| Some((format!("{}.node", names::dns_part(&node.name)?), of_node(node, cluster, gaps)))));
     all
 }
 
@@ -176,10 +177,13 @@ fn after_import(node: &Node, instance: &Instance, cluster: &Cluster) -> Option<S
     Some(Served { names, targets, port: instance.port, weight: weight.clamp(1, MAX_WEIGHT) })
 }
 
-fn of_node(node: &Node, cluster: &Cluster) -> Forecast {
+fn of_node(node: &Node, cluster: &Cluster, gaps: &Gaps) -> Forecast {
     let mut forecast = Forecast::new(OF_NODE);
     match cluster.hosts.get(&node.name) {
-        _ if !node.has_agent() => forecast.add_target(&node.address),
+        _ if !node.has_agent() => match gaps.of_outside_node(node) {
+            Some(gap) => forecast.add_reason(format!("{}: {}", node.name, gap.reason), gap.is_expected),
+            None => forecast.add_target(&node.address),
+        },
         Some(host) if names::hosts_of_node(&node.name).any(|name| name.as_str() == host.name) => {
             forecast.answer.extend(host.addresses.iter().map(ToString::to_string));
         }

@@ -42,6 +42,12 @@ impl Gaps {
         self.0.insert((node.to_owned(), id.to_owned()), Gap { reason: reason.to_owned(), is_expected: true });
     }
 
+    /// A node without an agent exists here as long as one of its entries does. Without any instance, it has one with the empty id.
+    pub(super) fn of_outside_node(&self, node: &Node) -> Option<&Gap> {
+        let Some(first) = node.instances.first() else { return self.0.get(&(node.name.clone(), String::new())) };
+        self.get(node, first).filter(|_| node.instances.iter().all(|instance| self.get(node, instance).is_some()))
+    }
+
     /// `None` if the import makes the instance as it is in Consul.
     pub(super) fn get(&self, node: &Node, instance: &Instance) -> Option<&Gap> {
         self.0.get(&(node.name.clone(), instance.id.clone()))

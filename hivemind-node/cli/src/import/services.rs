@@ -188,8 +188,13 @@ impl Services {
                 plan.add(Kind::Service, id, Verdict::CannotMove, "the agent has it from another file; pass all its files and folders");
                 continue;
             }
+            if !instance.kind.is_empty() {
+                gaps.add_expected(&site.agent.node_name, id, "it cannot move");
+                plan.add(Kind::Service, id, Verdict::CannotMove, NO_MESH);
+                continue;
+            }
             gaps.add_expected(&site.agent.node_name, id, "it is missing until its program registers it here");
-            plan.add(Kind::Service, id, Verdict::CannotMove, if instance.kind.is_empty() { again } else { NO_MESH });
+            plan.add(Kind::Service, id, Verdict::CannotMove, again);
         }
         for id in site.own_checks.keys().filter(|id| !self.has_check(id)) {
             plan.add(Kind::Check, id, Verdict::CannotMove, "it is in none of these files; register it again after the switch");
