@@ -107,11 +107,11 @@ async fn a_leader_that_loses_its_lock_stops_its_work_and_leads_again() {
     let site = Site::start().await;
     for client in site.clients() {
         assert_eq!(client.leader("boss").await, Ok(None));
-        let (terms, mut tokens) = tokio::sync::mpsc::unbounded_channel();
+        let (terms, mut tokens) = tokio::sync::mpsc::channel(16);
         // The receiver of the end is dropped with the work.
         let leader = tokio::spawn(client.lock("boss").holder("me").ttl(Duration::from_secs(9)).lead(move |token| {
             let (end, work) = tokio::sync::oneshot::channel::<u8>();
-            terms.send((token, end)).unwrap();
+            terms.try_send((token, end)).unwrap();
             work
         }));
         let (first, first_end) = within("the first term", tokens.recv()).await.unwrap();
@@ -156,9 +156,9 @@ async fn a_worker_keeps_its_record_beyond_the_timeout() {
                 .unwrap();
         }
         client.append(stream, "job", "").await.unwrap();
-        let (jobs, mut started) = tokio::sync::mpsc::unbounded_channel();
+        let (jobs, mut started) = tokio::sync::mpsc::channel(16);
         let work = move |job| {
-            jobs.send(job).unwrap();
+            jobs.try_send(job).unwrap();
             std::future::pending::<std::io::Result<()>>()
         };
         let worker = client.clone();

@@ -39,7 +39,7 @@ struct Line {
 
 struct Conversation {
     id: u64,
-    replies: tokio::sync::Mutex<mpsc::UnboundedReceiver<bool>>,
+    replies: tokio::sync::Mutex<mpsc::Receiver<bool>>,
 }
 
 impl Conversation {
@@ -111,15 +111,15 @@ async fn main() -> Result<(), Error> {
     } else {
         HttpClient::new(&HttpSettings { endpoints: arguments, ..HttpSettings::default() })?.region("global")
     };
-    let mut conversations = BTreeMap::<u64, mpsc::UnboundedSender<bool>>::new();
+    let mut conversations = BTreeMap::<u64, mpsc::Sender<bool>>::new();
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
         let Line { id, call, credential, reply } = serde_json::from_str(&line)?;
         let Some((call, credential)) = call.zip(credential) else {
-            conversations[&id].send(reply)?;
+            conversations[&id].try_send(reply)?;
             continue;
         };
-        let (sender, replies) = mpsc::unbounded_channel();
+        let (sender, replies) = mpsc::channel(16);
         conversations.insert(id, sender);
         let client = client.clone().with_credential(&credential);
         tokio::spawn(async move {
