@@ -87,7 +87,7 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("evict", "db1 --yes", 1),
     ("member delete", "db1 --yes", 1),
     ("member set", "db1 --no-regions", 1),
-    ("leader transfer", "eu2", 0),
+    ("leader transfer", "FOLLOWER", 0),
     ("voters remove", "eu3", 0),
     ("voters add", "eu3", 0),
     ("ca retire", "--now", 1),
@@ -178,6 +178,9 @@ fn a_healthy_cluster_survives_each_command_that_deletes_or_replaces_something() 
         "TOKEN_ID" => field("token list", "/tokens/0/id"),
         "COPY" => field("region copies global", "/copies/0/id"),
         "HOOK" => field("hook list app/spare", "/hooks/0/id"),
+        // A busy machine can have caused an election.
+        "FOLLOWER" if field("status", "/leader/name") == "eu2" => "eu1".to_owned(),
+        "FOLLOWER" => "eu2".to_owned(),
         "SESSION" => tool(voter, "session create spare --ttl 10m").success(),
         _ => word.to_owned(),
     };
