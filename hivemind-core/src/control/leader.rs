@@ -314,6 +314,10 @@ impl Leader {
                 if is_proposed {
                     for change in changes.iter().filter(|change| change.status == VotingStatus::None && lagging.contains(&change.node)) {
                         self.follower_health.record_demotion(change.node, ctx.now.time);
+                        // Its site may be cut off without a mark yet. It then counts as down, and not as too slow.
+                        if ctx.settings.control.replace_after <= neighborhood_patience(ctx.settings) {
+                            self.uptimes.restart(change.node);
+                        }
                     }
                     self.changing_voters = changes.iter().map(|change| change.node).collect();
                 }

@@ -42,6 +42,11 @@ impl Uptimes {
         }
     }
 
+    /// Counts the time of a member from the next update on.
+    pub(super) fn restart(&mut self, node: NodeId) {
+        self.members.remove(&node);
+    }
+
     /// The members that have been up for `limit`. `demoted_at` says when members lost their votes because they did not follow the log.
     pub(super) fn steady(&self, limit: Duration, demoted_at: &BTreeMap<NodeId, Time>, now: Time) -> BTreeSet<NodeId> {
         let is_steady = |node: &NodeId, since: Time| match demoted_at.get(node).filter(|demoted| **demoted > since) {

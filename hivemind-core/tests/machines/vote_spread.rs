@@ -11,6 +11,7 @@ use hivemind_core::rng::Rng;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::site::SiteName;
+use hivemind_core::wire::timing::Timing;
 
 use crate::network::{Network, NodeKind, keys_of, seconds};
 use crate::regions::{commit, eu, keys, put, put_into, region, voters};
@@ -122,6 +123,21 @@ fn a_short_outage_moves_no_vote_and_a_short_return_gets_none() {
     }
     net.cut_site("c", false);
     net.run(seconds(80));
+    assert_eq!(sites(&net), ["abc", "abc"]);
+}
+
+#[test]
+fn a_site_that_loses_its_vote_before_it_is_marked_gets_it_back_as_soon() {
+    let mut net = cluster(["a1", "b1", "c1"]);
+    start(&mut net, &["a2"], NodeKind::RegionVoter);
+    commit(&mut net, "a1", ControlOperation::SetTiming { timing: Timing::new(seconds(3), seconds(5), seconds(5)) });
+    net.run(seconds(10));
+    net.cut_site("c", true);
+    net.run(seconds(12));
+    assert_eq!(sites(&net)[0], "aab");
+    assert!(!state(&net, "a1").is_cut_off(net.node("c1")));
+    net.cut_site("c", false);
+    net.run(seconds(60));
     assert_eq!(sites(&net), ["abc", "abc"]);
 }
 
