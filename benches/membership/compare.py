@@ -12,12 +12,12 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-from systems import DNS_NODE, DNS_PORT, PEER_PORT, VOTERS, Consul, Hivemind, Serf, System, name
+from systems import DNS_NODE, DNS_PORT, PEER_PORT, VOTERS, Consul, Hivemind, HivemindInSite, Serf, System, name
 
 from clusters import run, until
 
 Samples = dict[str, list[float]]
-SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "Serf": Serf, "Consul": Consul}
+SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "site": HivemindInSite, "Serf": Serf, "Consul": Consul}
 TIMEOUT = 150
 BYTES = "idle: IP bytes a second, mean of all nodes"
 ETHER_TYPE_IP = 0x0800
@@ -156,7 +156,7 @@ parser.add_argument("--nodes", type=int, default=200, help="size of each cluster
 parser.add_argument("--samples", type=int, default=9, help="joins, events and crashes; 0 also leaves out the simulator")
 parser.add_argument("--settle", type=int, default=90, help="seconds before a cluster counts as idle")
 parser.add_argument("--idle", type=int, default=120, help="seconds for which its cost is measured")
-parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS), help="which ones")
+parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["hivemind", "Serf", "Consul"], help="`site` is hivemind in a site")
 arguments = parser.parse_args()
 if [interface for _, interface in socket.if_nameindex()] != ["lo"]:
     sys.exit("start this with benches/membership/run, which creates a network namespace")

@@ -81,6 +81,7 @@ class System(contextlib.ExitStack, abc.ABC):
 class Hivemind(System):
     zone = "node.hive"
     token = ""
+    site: tuple[str, ...] = ()
 
     def tool(self, node: int, *arguments: object) -> str:
         return run(PROGRAMS / "hivemind", "--config", self.folder / f"{node}/node.toml", *arguments).strip()
@@ -94,7 +95,7 @@ class Hivemind(System):
             self.token = until(lambda: self.tool(0, "token", "create", *options, *["--uses", 1_000] * (node > DNS_NODE)))
         options += ["--name", name(node), "--listen", f"127.0.0.1:{PEER_PORT + node}", "--http-listen", f"127.0.0.1:{API_PORT + node}"]
         options += ["--set", f"dns_processor.listen=127.0.0.1:{DNS_PORT}" if node == DNS_NODE else f"host.folder={folder}/hosts.d"]
-        self.tool(node, *(["join", self.token] if node else ["init"]), *options, "--data-dir", folder / "data")
+        self.tool(node, *(["join", self.token] if node else ["init"]), *options, *self.site, "--data-dir", folder / "data")
         return [PROGRAMS / "hivemind-node", "--config", folder / "node.toml"]
 
     def follow(self) -> None:
@@ -111,6 +112,10 @@ class Hivemind(System):
 
     def member_count(self) -> int:
         return len(send(API_PORT, "GET", "/api/v1/members").json()["members"])
+
+
+class HivemindInSite(Hivemind):
+    site = ("--site", "oslo")
 
 
 class Serf(System):

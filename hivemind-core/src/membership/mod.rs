@@ -3,7 +3,7 @@
 //! SWIM (the foca crate) finds suspects cheaply, but gossip multiplies the opinion of a single node. So each node
 //! pings a suspect itself (`direct_probe`). Only if these pings fail is the member *unreachable* for this node, and
 //! reported. The event log decides which nodes are members. foca never sees anything that contradicts it
-//! (`swim_instance`).
+//! (`swim_instance`). In a site, `partners` limit the time until the first suspicion.
 //!
 //! When the neighborhood changes, a new SWIM instance starts. The old one only answers probes, for the
 //! [`overlap_period`](crate::settings::MembershipSettings::overlap_period) (`retired_instance`), because members
@@ -17,6 +17,7 @@ mod direct_probe;
 mod failure_reporter;
 mod nat_keepalives;
 mod neighborhood_monitor;
+mod partners;
 mod peer_sampling;
 mod retired_instance;
 mod swim_identity;
@@ -316,7 +317,7 @@ impl Membership {
         match timer {
             Timer::Swim { instance: number, slot } => {
                 if let Some(instance) = self.instance.as_mut().filter(|instance| instance.number() == number) {
-                    instance.handle_timer(slot, ctx);
+                    instance.handle_timer(slot, cluster_state.site_of(ctx.node).is_some(), ctx);
                 }
                 self.handle_swim_changes(ctx);
             }
@@ -392,6 +393,9 @@ impl Membership {
     pub fn record_frame(&mut self, node: NodeId, is_ping_response: bool, ctx: &mut Context<'_>) {
         self.peer_sampling.mark_alive(node);
         self.nat_keepalives.record_frame(node, ctx.now.time);
+        if let Some(instance) = &mut self.instance {
+            instance.record_frame(node, ctx.now.time);
+        }
         let Some(probe) = self.probes.get_mut(&node).filter(|_| is_ping_response) else { return };
         self.neighborhood_monitor.member_responded(node, ctx.now.time);
         if self.instance.as_ref().is_none_or(|instance| instance.status(node) != SwimStatus::Down) {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use foca::{Config, Foca, Identity, Member, Message, NoCustomBroadcast, Notification, PeriodicParams, Runtime, State};
 
+use super::partners::Partners;
 use super::retired_instance::RetiredInstance;
 use super::swim_identity::SwimIdentity;
 use super::swim_packet::{self, SwimCodec, SwimPacket};
@@ -17,6 +18,7 @@ use crate::ids::{Index, NeighborhoodId, NodeId};
 use crate::message;
 use crate::rng::Rng;
 use crate::settings::MembershipSettings;
+use crate::time::Time;
 use crate::timers::Timer;
 
 /// The maximum number of peers: a full neighborhood without the node itself. foca's costs are linear in it.
@@ -60,15 +62,28 @@ pub(super) struct SwimInstance {
     known_suspects: Vec<NodeId>,
     /// Whether any probe was left incomplete on purpose.
     has_skipped_probe: bool,
+    partners: Partners,
 }
 
-/// foca's timers, until they are due.
+/// The timers of an instance, until they are due.
 #[derive(Default)]
 struct PendingTimers {
     next: u64,
     waiting: BTreeMap<u64, foca::Timer<SwimIdentity>>,
     /// The timer for gossip, while there is nothing to tell. It would cause half of the work of an idle node.
     paused_gossip: Option<foca::Timer<SwimIdentity>>,
+    /// The slot of the timer for the partners. `None` if this node has none.
+    partners: Option<u64>,
+}
+
+impl PendingTimers {
+    /// Sets a timer, and returns its slot.
+    fn set(&mut self, instance: u64, after: Duration, ctx: &mut Context<'_>) -> u64 {
+        let slot = self.next;
+        self.next += 1;
+        ctx.set_timer(after, Timer::Swim { instance, slot });
+        slot
+    }
 }
 
 impl SwimInstance {
@@ -87,6 +102,7 @@ impl SwimInstance {
             changes: Vec::new(),
             known_suspects: Vec::new(),
             has_skipped_probe: false,
+            partners: Partners::default(),
         }
     }
 
@@ -227,7 +243,29 @@ impl SwimInstance {
         known.unwrap_or_else(|| SwimIdentity::unheard(node, self.codec.neighborhood, self.codec.created))
     }
 
-    pub(super) fn handle_timer(&mut self, slot: u64, ctx: &mut Context<'_>) {
+    pub(super) fn record_frame(&mut self, node: NodeId, now: Time) {
+        self.partners.record_frame(node, now);
+    }
+
+    /// Tells the neighborhood of silent partners, as foca does after a probe without an answer.
+    fn check_partners(&mut self, ctx: &mut Context<'_>) {
+        let check = self.partners.check(&self.peers, ctx);
+        self.timers.partners = Some(self.timers.set(self.number, check.wait, ctx));
+        for node in check.suspects {
+            if let Some(member) = self.member(node).filter(|member| member.state() == State::Alive) {
+                let suspect = Member::new(*member.id(), member.incarnation(), State::Suspect);
+                self.call_foca(ctx, |foca, runtime| foca.apply_many(std::iter::once(suspect), true, runtime));
+            }
+        }
+    }
+
+    /// Handles a timer that is due. `has_site`: this node is in a site, so it has partners.
+    pub(super) fn handle_timer(&mut self, slot: u64, has_site: bool, ctx: &mut Context<'_>) {
+        // The first timer of foca starts the checks.
+        self.timers.partners.take_if(|next| *next == slot);
+        if has_site && self.timers.partners.is_none() {
+            self.check_partners(ctx);
+        }
         if let Some(timer) = self.timers.waiting.remove(&slot) {
             let pinged = match &timer {
                 foca::Timer::SendIndirectProbe { probed_id, .. } => Some(probed_id.node),
@@ -376,9 +414,7 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
     }
 
     fn submit_after(&mut self, event: foca::Timer<SwimIdentity>, after: Duration) {
-        let slot = self.timers.next;
-        self.timers.next += 1;
+        let slot = self.timers.set(self.instance, after, self.ctx);
         self.timers.waiting.insert(slot, event);
-        self.ctx.set_timer(after, Timer::Swim { instance: self.instance, slot });
     }
 }

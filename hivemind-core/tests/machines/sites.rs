@@ -115,6 +115,29 @@ fn a_cut_off_site_follows_its_own_hosts_and_keeps_them_when_the_link_returns() {
     assert!(view(&net, "v1").member_by_name(&NodeName::new(&crashed).unwrap()).is_none());
 }
 
+/// With the random order of SWIM alone, about one of these crashes in twenty takes longer.
+#[test]
+fn each_crash_in_a_cut_off_site_leaves_its_answers_within_five_seconds() {
+    let mut net = Network::new();
+    net.start_in_site("v1", NodeKind::Voter, &[], "a", false);
+    net.start_in_site("dns", NodeKind::Subscriber, &["v1"], "b", false);
+    let all = hosts("b", 20);
+    for host in &all {
+        net.start_in_site(host, NodeKind::Host, &["v1"], "b", false);
+        net.publish(host, 1, "old");
+    }
+    net.run(seconds(8));
+    net.cut_site("b", true);
+    for host in all.iter().cycle().take(100) {
+        net.run(seconds(6));
+        assert_eq!(served(&net, "dns"), all);
+        net.kill(host);
+        net.run(seconds(5));
+        assert_eq!(Vec::from_iter(&all - &served(&net, "dns")), [host.as_str()]);
+        net.restart(host);
+    }
+}
+
 #[test]
 fn a_cluster_without_sites_and_without_a_quorum_hides_dead_hosts_until_they_return() {
     let mut net = network();
