@@ -55,6 +55,12 @@ def test_a_proxy_follows_moves_and_drops_a_host_whose_daemon_is_off(cluster, hos
     assert before < until(lambda: other.send("GET", "catalog/services").index) < 10**14
 
 
+def test_a_proxy_registers_itself_with_brackets_around_its_ipv4_address(host):
+    checks = [{"HTTP": f"http://[127.0.0.1]:{host.port}/", "Interval": "1s"}, {"TCP": f"[127.0.0.1]:{host.port}", "Interval": "1s"}]
+    host.put("agent/service/register", {"Name": "fabio", "Port": 9998, "Checks": checks})
+    until(lambda: host.get("health/service/fabio?passing"))
+
+
 def test_an_exporter_reads_all_that_it_needs_on_a_plain_host(cluster, host):
     host.put("agent/service/register", {"Name": "exported", "Check": {"TTL": "1h", "Status": "passing"}})
     assert host.get("status/leader") in host.get("status/peers") and len(host.get("agent/members?wan=1")) == cluster.voters

@@ -1,7 +1,7 @@
 //! The URL of a health check.
 
 use std::fmt;
-use std::net::Ipv6Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
 use hivemind_sections::{ShownUrl, Url};
 
@@ -51,8 +51,10 @@ impl CheckUrl {
             return None;
         }
         let url = Url::parse(text)?;
+        // Go accepts brackets around an IPv4 address, and Fabio writes them.
+        let host = if url.host().parse::<Ipv4Addr>().is_ok() { url.host() } else { url.written_host() };
         let is_ipv6 = url.host().parse::<Ipv6Addr>().is_ok();
-        let is_name = url.written_host().chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
+        let is_name = host.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.' | '_'));
         if !(is_ipv6 || is_name) || url.credentials().is_some() {
             return None;
         }
@@ -65,7 +67,7 @@ impl CheckUrl {
             "grpcs" if !url.rest().contains(['?', '#']) => Scheme::Grpcs,
             _ => return None,
         };
-        Some(CheckUrl { scheme, address: format!("{}:{port}", url.written_host()), path: url.request_target() })
+        Some(CheckUrl { scheme, address: format!("{host}:{port}"), path: url.request_target() })
     }
 
     /// The host name or IP address, without brackets.
