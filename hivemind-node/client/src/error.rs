@@ -188,7 +188,9 @@ impl ClientError {
             ClientError::Invalid { .. } | ClientError::NeedsNode => ApiErrorKind::BadRequest,
             ClientError::StepFailed { .. } => ApiErrorKind::Changed,
             ClientError::LockHeld { .. } => ApiErrorKind::Conflict,
-            ClientError::Unreachable { .. } | ClientError::OnOtherShip { .. } => ApiErrorKind::Unavailable,
+            // Waiting does not help, so this must not look like a missing quorum.
+            ClientError::OnOtherShip { .. } => ApiErrorKind::Conflict,
+            ClientError::Unreachable { .. } => ApiErrorKind::Unavailable,
             // A later version has sent the problem.
             ClientError::Rejected(problem) => problem.error_kind().unwrap_or(ApiErrorKind::Conflict),
         }
@@ -202,8 +204,7 @@ impl ClientError {
     /// Whether the cause can pass without a change of the request, like a missing quorum.
     pub fn is_temporary(&self) -> bool {
         use ApiErrorKind::{NoQuorum, OutcomeUnknown, TooMany, TooSlow, Unavailable};
-        let is_final = matches!(self, ClientError::OnOtherShip { .. } | ClientError::AnswerForgotten);
-        !is_final && matches!(self.kind(), NoQuorum | Unavailable | OutcomeUnknown | TooMany | TooSlow)
+        *self != ClientError::AnswerForgotten && matches!(self.kind(), NoQuorum | Unavailable | OutcomeUnknown | TooMany | TooSlow)
     }
 
     pub(crate) fn invalid(reason: impl Display) -> Self {

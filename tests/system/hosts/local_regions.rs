@@ -151,7 +151,7 @@ fn a_ship_takes_commands_and_has_locks_without_its_link() {
 fn check_ashore(voter: &Host) {
     for line in ["kv show --region aurora colour", "session list --region aurora", "lock pump --region aurora -- true"] {
         let refused = run(voter, line);
-        assert!(refused.status > 1 && refused.stderr.contains("behind NAT"), "{refused:?}");
+        assert!(refused.status == 1 && refused.stderr.contains("behind NAT"), "{line}: {refused:?}");
     }
     poll(voter, "region show aurora", |shown| shown.contains("yes"));
     assert_eq!(run(voter, "voters --can-stop h4").status, 1);
