@@ -43,7 +43,7 @@ impl Proxy {
     fn new() -> Self {
         let network = VirtualNetwork::new();
         let host = Host::in_network(&network, 1, Family::V4);
-        host.set_up(&["init", "--roles", "observer,host"]).success();
+        host.set_up(&["init", "--roles", "observer,host", "--set", "labels=rack=b1,edge"]).success();
         let daemon = host.start_daemon();
         let folder = host.path("").display().to_string();
         // The namespaces have only one user. There is no systemd, but the recipes call it.
@@ -162,14 +162,14 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
 #[test]
 fn the_documented_template_follows_keys_and_services() {
     let mut proxy = Proxy::new();
-    let [template, command] = code_blocks("Templates").try_into().unwrap();
-    proxy.write("/etc/hivemind/shop.j2", &template);
+    let [template, command, with_labels] = code_blocks("Templates").try_into().unwrap();
+    proxy.write("/etc/hivemind/shop.j2", &(template + &with_labels));
     proxy.start(&command);
     proxy.publish(&["web", "db"], 9001);
     for (key, value) in [("shop/flags/sale", "on"), ("shop/color", "blue")] {
         proxy.host.hivemind(&["kv", "set", key, value]).success();
     }
-    let expected = "color = blue\nworkers = 4\nflag sale = on\ndatabase = 10.0.0.1:9001\n";
+    let expected = "color = blue\nworkers = 4\nflag sale = on\ndatabase = 10.0.0.1:9001\ndatabase = 10.0.0.1:9001\npublic = true\n";
     proxy.wait_for("the file", || fs::read_to_string(proxy.host.path("etc/shop.conf")).is_ok_and(|text| text == expected));
 }
 
