@@ -44,8 +44,7 @@ use crate::read_start::Start;
 use crate::request_context::RequestContext;
 
 /// Parts without spaces and control characters, of which none is a wildcard.
-const KEY_PATTERN: &str =
-    r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)*$";
+const KEY_PATTERN: &str = r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)*$";
 
 /// How long [`RegionAccess::change_patiently`] repeats a command.
 const PATIENCE: Duration = Duration::from_secs(4);
