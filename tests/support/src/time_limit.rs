@@ -17,7 +17,7 @@ use crate::process::give_children_default_signals;
 use crate::wait::{TIMEOUT, until};
 
 /// The limit for a whole program. Some compile code, or send thousands of requests.
-const PROGRAM_TIMEOUT: Duration = Duration::from_secs(600);
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 pub trait TimedCommand {
     /// Like [`Command::output`]. The limit includes the wait for other programs that have inherited the pipes.
