@@ -89,6 +89,25 @@ impl Forwardable {
         }
     }
 
+    /// Sends a change to a voter, if this node is a spare voter and the change is not about itself. `None`: this node tries it first.
+    ///
+    /// A spare voter can become a learner at any time. If one of its own proposals got no answer, a later refusal proves nothing, and the
+    /// outcome would stay unknown.
+    pub(super) async fn before(&self, request: &RequestContext) -> Option<Response> {
+        if self.is_open_to_members() || self.method.is_safe() {
+            return None;
+        }
+        let credential = request.headers.get(header::AUTHORIZATION)?;
+        let view = request.app.handle.view()?;
+        let own = view.member(view.node)?;
+        let is_spare = own.voter_eligible && !view.cluster_state.raft_members().contains_key(&own.node);
+        // A member needs no voter's rights for itself. Without a quorum, it refuses a change at once.
+        if !is_spare || request.path_parameter(0) == own.name.as_str() || view.condition.degraded {
+            return None;
+        }
+        Some(self.at_voter(request, credential).await)
+    }
+
     /// Sends the request to a voter, with the credential of the client, if this node has refused it and is not a voter.
     pub(super) async fn after(&self, request: &RequestContext, own: Response) -> Response {
         let is_refused =
@@ -99,6 +118,10 @@ impl Forwardable {
         else {
             return own;
         };
+        self.at_voter(request, credential).await
+    }
+
+    async fn at_voter(&self, request: &RequestContext, credential: &HeaderValue) -> Response {
         let Some(tunnel) = open_tunnel(request, self.expert).await else {
             let detail = "this needs a voter, and none has accepted the request from this node; check `hivemind voters`, or run the command on a voter";
             return ApiError::new(ApiErrorKind::NoQuorum, detail).retry_after(1).into_response();

@@ -166,6 +166,9 @@ async fn call_here_or_elsewhere(route: &BoundRoute, request: &mut RequestContext
     if let Some(response) = forwardable.read(request).await {
         return Ok(response);
     }
+    if let Some(response) = forwardable.before(request).await {
+        return Ok(response);
+    }
     let own = call_within_budget(route, request).await?;
     Ok(forwardable.after(request, own).await)
 }

@@ -3,10 +3,12 @@
 use std::fs;
 
 use hivemind_node::Node;
+use hivemind_node::http::model::{Voters, VotingStatus};
 use hivemind_node::settings_file::NodeSettings;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};
+use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -54,6 +56,34 @@ fn a_plain_host_does_what_only_voters_can_if_it_has_a_credential() {
     assert_eq!(with(&admin, &["token", "create"]).status, 1);
     drop(daemon);
     assert_eq!(with(&admin, &["token", "list"]).status, 3);
+}
+
+#[test]
+fn a_change_on_a_spare_voter_has_a_known_outcome_although_the_leader_has_just_stopped() {
+    let (leader, leader_daemon) = Host::first_voter();
+    let admin = credential(&leader, "admin");
+    let token = leader.create_token(&["--voter", "--uses", "3"]);
+    let candidate = |name| {
+        let host = Host::new();
+        host.join(&[&token, "--voter"], name).success();
+        let daemon = host.start_daemon();
+        (host, daemon)
+    };
+    let (second, _second_daemon) = candidate("eu2");
+    let _third = candidate("eu3");
+    second.poll(&["voters"], |list: &Voters| list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == 3);
+    let (spare, _spare_daemon) = candidate("eu4");
+    // From this refusal, the spare voter learns which voter leads. Its next proposal would go there.
+    assert_eq!(spare.hivemind(&["token", "create"]).status, 1);
+
+    leader_daemon.signal(Signal::STOP);
+    until(|| "the others have no leader".to_owned(), || (second.hivemind(&["token", "create"]).status == 0).then_some(()));
+    let has_created = || {
+        let output = spare.hivemind(&["token", "create", "--credential-file", &admin]);
+        assert!(matches!(output.status, 0 | 3), "{output:?}");
+        (output.status == 0).then_some(())
+    };
+    until(|| "the spare voter creates no token".to_owned(), has_created);
 }
 
 #[test]
