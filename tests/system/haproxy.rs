@@ -5,8 +5,7 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::os::unix::net::UnixStream;
-use std::path::Path;
-use std::process::{Child, Command};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hivemind_haproxy_role::ROLE;
@@ -19,14 +18,15 @@ use tokio::time::{Instant, sleep};
 /// Only a failing test reaches it.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A running HAProxy.
-struct Haproxy(Child);
+/// Stops the HAProxy that has written this PID file.
+struct Haproxy(PathBuf);
 
 impl Drop for Haproxy {
     fn drop(&mut self) {
-        // The main process ends its workers.
-        let _ = kill_process(Pid::from_child(&self.0), Signal::TERM);
-        let _ = self.0.wait();
+        let pid = fs::read_to_string(&self.0).ok().and_then(|text| Pid::from_raw(text.trim().parse().ok()?));
+        if let Some(pid) = pid {
+            let _ = kill_process(pid, Signal::TERM);
+        }
     }
 }
 
@@ -73,11 +73,15 @@ async fn haproxy_sends_requests_to_the_hosts_that_are_up() {
     );
     fs::write(path("main.cfg"), main_config).unwrap();
     let mut settings = RoleSettings::defaults(&(ROLE.settings)());
+    let [main, backends, pid] = ["main.cfg", "backends.cfg", "pid"].map(shown);
     let commands = [
-        ("path", shown("backends.cfg")),
-        ("check", format!("haproxy -c -f {} -f $HIVEMIND_FILE", shown("main.cfg"))),
-        ("reload", format!("kill -USR2 $(cat {})", shown("pid"))),
+        ("path", backends.clone()),
+        ("check", format!("haproxy -c -f {main} -f $HIVEMIND_FILE")),
+        // This ends when a new process has loaded the file. A signal would be lost while HAProxy starts or reloads.
+        ("reload", format!("haproxy -D -f {main} -f {backends} -p {pid} -sf $(cat {pid})")),
     ];
+    fs::write(&pid, "").unwrap();
+    let _haproxy = Haproxy(path("pid"));
     // The service `db` has no instance.
     settings.set("services", ["web", "db"].into());
     commands.into_iter().for_each(|(name, value)| settings.set(name, SettingValue::Text(value)));
@@ -89,10 +93,6 @@ async fn haproxy_sends_requests_to_the_hosts_that_are_up() {
         _ => node.offers(Service::new("web", ports[1])),
     });
     let mut cluster = options.start().await.unwrap();
-    until("the role writes the file", || path("backends.cfg").exists()).await;
-    // Until HAProxy runs, the reload fails, and the node tries again.
-    let [main, backends, pid] = ["main.cfg", "backends.cfg", "pid"].map(shown);
-    let _haproxy = Haproxy(Command::new("haproxy").args(["-W", "-f", &main, "-f", &backends, "-p", &pid]).spawn().unwrap());
     for port in ports {
         until("each server gets requests", || request(&path("socket")) == Some(port)).await;
     }

@@ -20,10 +20,13 @@ struct Proxy {
     _network: VirtualNetwork,
 }
 
-/// The calls of the recipes.
+/// The calls of the recipes. HAProxy ignores SIGUSR2 (0x800 in the mask) while it loads its files, so the reload waits, like systemd's.
 const SYSTEMCTL: &str = r#"#!/bin/sh
 case "$*" in
-  "reload haproxy") kill -USR2 $(cat /run/haproxy.pid) ;;
+  "reload haproxy")
+    pid=$(cat /run/haproxy.pid) || exit 1
+    while grep -q '^SigCgt:.*[0-7]..$' /proc/$pid/status; do sleep 0.05; done
+    kill -USR2 $pid ;;
   "try-reload-or-restart nginx") [ ! -s /run/nginx.pid ] || kill -HUP $(cat /run/nginx.pid) ;;
   *) exit 1 ;;
 esac
