@@ -41,6 +41,7 @@ class MovingSite(contextlib.ExitStack):
         self.files = self.consul.folder / "consul.d"
         self.files.mkdir(parents=True)
         ports = {"http": self.consul.port, "dns": self.consul.dns_port, "lan": free_port(), "wan": free_port(), "server": free_port()}
+        self.gossip_port = ports["lan"]
         settings = (SETTINGS + ACL * has_acl) % (ports | {"folder": self.consul.folder, "root": ROOT})
         for name, text in (files | {"agent.hcl": settings}).items():
             (self.files / name).write_text(text)
@@ -50,6 +51,24 @@ class MovingSite(contextlib.ExitStack):
             # DNS has only what the anonymous token may read.
             anonymous = {"Policies": [until(lambda: self.policy("catalog", READS_CATALOG))]}
             self.call("PUT", "acl/token/00000000-0000-0000-0000-000000000002", anonymous)
+
+    def add_agent(self, name):
+        """A client agent without ACLs and services."""
+        agent = Node(name, self.cluster.folder / f"consul-{name}", free_port())
+        agent.folder.mkdir()
+        settings = {
+            "datacenter": "fra1",
+            "node_name": name,
+            "data_dir": str(agent.folder / "data"),
+            "bind_addr": "127.0.0.1",
+            "disable_update_check": True,
+            "retry_join": [f"127.0.0.1:{self.gossip_port}"],
+            "ports": {"http": agent.port, "dns": free_port(), "serf_lan": free_port()},
+        }
+        (agent.folder / "agent.json").write_text(json.dumps(settings))
+        agent.program = self.cluster.spawn(f"consul-{name}", CLIENTS / "consul", "agent", "-config-file", agent.folder / "agent.json")
+        until(lambda: agent.get(f"health/node/{name}"))
+        return agent
 
     def start_host(self, anonymous):
         self.voter, self.admin = self.cluster.nodes[0], self.cluster.folder / "admin"

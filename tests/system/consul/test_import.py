@@ -5,12 +5,13 @@ import contextlib
 import http.client
 import json
 import signal
+import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from clusters import free_port, send, until
+from clusters import PROGRAMS, free_port, send, until
 from moving_site import READS_CATALOG, ROOT, MovingSite
 
 # Vault encrypts each part of the path of a secret, which makes it about 70 bytes.
@@ -153,7 +154,8 @@ def test_bad_input_is_a_clear_error_and_changes_nothing(site):
         assert site.run_import("--apply", *options)[0] == expected
     status, _, message = site.run_import("--apply", "--consul-address", f"127.0.0.1:{site.voter.port}", token="")
     assert status == 1 and "maybe hivemind" in message, message
-    assert site.run_import("--apply", has_credential=False)[0] == 1
+    status, _, message = site.run_import("--apply", has_credential=False)
+    assert status == 1 and "credential" in message, message
     assert state_here(site) == before
 
 
@@ -329,3 +331,91 @@ def test_a_site_without_acls_moves_without_a_credential():
         assert not site.host.get("health/service/web?passing")
         site.host.put("agent/check/pass/disk")
         until(lambda: site.host.get("health/service/web?passing") and site.host.get("health/service/db?passing"))
+
+
+def test_tokens_that_come_and_go_do_not_stop_the_import():
+    with MovingSite({}) as site:
+        doomed = site.token("doomed", READS_CATALOG)["AccessorID"]
+        lists = []
+
+        class ChangingConsul(BaseHTTPRequestHandler):
+            def do_GET(self):
+                if self.path == "/v1/acl/tokens" and not lists:
+                    # Consul gives ids to legacy tokens once a second, so that the second one must wait.
+                    for name in ["first", "second"]:
+                        site.call("PUT", "acl/create", {"Name": name, "Rules": 'key "a/" { policy = "read" }'})
+                if self.path == f"/v1/acl/token/{doomed}":
+                    site.call("DELETE", f"acl/token/{doomed}")
+                answer = send(site.consul.port, "GET", self.path, headers={"X-Consul-Token": self.headers.get("X-Consul-Token", "")})
+                if self.path == "/v1/acl/tokens":
+                    lists.append(answer.json())
+                self.send_response(answer.status)
+                self.end_headers()
+                self.wfile.write(answer.text.encode())
+
+        with serving(ChangingConsul) as port:
+            lines = site.lines("--consul-address", f"127.0.0.1:{port}")
+        descriptions = {subject.split()[0] for kind, subject in lines if kind == "token"}
+        assert {"first", "second"} <= descriptions and "doomed" not in descriptions
+
+
+def test_a_default_token_that_no_file_has_is_named_and_opens_nothing():
+    with MovingSite({}) as site:
+        assert ("setting", "the default token of the agent") not in site.lines()
+        narrow = site.token("narrow", 'service "web" { policy = "read" }')
+        site.call("PUT", "agent/token/default", {"Token": narrow["SecretID"]})
+        lines = site.lines()
+        assert lines["setting", "the default token of the agent"][0] == "cannot_move"
+        assert 'Set http.anonymous = "none"' in lines["token", "the anonymous token"][1]
+
+
+def test_a_repetition_leaves_no_service_without_one_of_its_checks():
+    files = {
+        "web.json": json.dumps({"service": {"name": "web", "port": 80, "token": ROOT}}),
+        "node.json": json.dumps({"check": {"name": "disk", "args": ["true"], "interval": "1s", "token": ROOT}}),
+    }
+    with MovingSite(files) as site:
+        deployer = site.token("deployer", 'service "web" { policy = "write" }')["SecretID"]
+        site.lines("--apply")
+        host_file = site.host_files / "consul-web.toml"
+        whole = host_file.read_text()
+        assert "disk" in whole
+
+        (site.files / "node.json").rename(site.files / "node.away")
+        lines = site.lines("--apply")
+        assert all("pass all its files" in lines[subject][1] for subject in [("service", "web"), ("check", "disk")])
+        assert host_file.read_text() == whole
+        (site.files / "node.away").rename(site.files / "node.json")
+
+        until(lambda: site.host.resolve("web.service.consul A")[1])
+        site.call("PUT", "agent/service/maintenance/web?enable=true")
+        until(lambda: site.lines("--verify", status=1)["health", "web on web1.example.org"][0] == "differs")
+        assert site.lines("--apply")["service", "web"][0] == "cannot_move"
+        until(lambda: not site.host.resolve("web.service.consul A")[1])
+        site.call("PUT", "agent/service/maintenance/web?enable=false")
+        site.lines("--apply")
+        assert host_file.read_text() == whole
+
+        site.switch()
+        until(lambda: site.host.resolve("web.service.consul A")[1])
+        assert site.status(deployer, "PUT", "agent/service/maintenance/web?enable=true") == 200
+        until(lambda: not site.host.resolve("web.service.consul A")[1])
+        assert site.status(deployer, "PUT", "agent/service/deregister/web") != 200 and host_file.exists()
+
+
+def test_verify_on_another_host_counts_a_service_only_until_the_import_has_run_on_its_host():
+    with MovingSite({"cron.hcl": 'service { name = "cron" }'}, has_acl=False) as site:
+        agent = site.add_agent("app2")
+        host = site.cluster.add(port=agent.port, name="app2")
+        command = [PROGRAMS / "hivemind", "--config", host.folder / "node.toml", "--credential-file", site.admin, "import", "consul"]
+        command += [agent.folder / "agent.json", "--verify", "--json"]
+
+        def verdict():
+            done = subprocess.run(command, env=agent.environment(), capture_output=True, text=True, timeout=180, check=False)
+            assert "name one with --dns" in done.stderr, done
+            (line,) = [line for line in json.loads(done.stdout)["lines"] if line["subject"] == "cron on web1.example.org"]
+            return line["verdict"], done.returncode
+
+        assert until(verdict) == ("differs", 1)
+        site.lines("--apply")
+        assert verdict() == ("cannot_move", 0)

@@ -43,7 +43,7 @@ pub(super) struct Cluster {
 
 pub(super) struct Host {
     pub(super) name: String,
-    /// Those that DNS has.
+    /// Its addresses in DNS.
     pub(super) addresses: Vec<IpAddr>,
 }
 

@@ -84,16 +84,24 @@ impl HostFiles {
         Ok(step)
     }
 
+    /// Plans to delete the file that an earlier import has written, unless it was changed here.
+    pub(super) fn withdraw(&mut self, id: &str) -> Result<Step, CliError> {
+        let present = self.version_here(id)?;
+        let decision = self.ledger.decide(id.to_owned(), Version::default(), present);
+        let step = decision.step;
+        if step == Step::Delete {
+            self.writes.push((self.path_of(id), None, decision));
+        }
+        Ok(step)
+    }
+
     /// Plans to delete the files of earlier imports whose services Consul no longer has.
     pub(super) fn plan_deletions(&mut self, is_in_consul: impl Fn(&str) -> bool, plan: &mut Plan) -> Result<(), CliError> {
         for id in self.ledger.names().into_iter().filter(|id| !is_in_consul(id)) {
-            let present = self.version_here(&id)?;
-            let decision = self.ledger.decide(id.clone(), Version::default(), present);
             let name = self.name_of(&id);
-            match decision.step {
+            match self.withdraw(&id)? {
                 Step::Delete => {
                     plan.add(Kind::Service, &id, Verdict::Same, format!("to delete with {name}, because Consul no longer has it"));
-                    self.writes.push((self.path_of(&id), None, decision));
                 }
                 Step::Keep(reason) => plan.add(Kind::Service, &id, Verdict::Differs, format!("{name}: {reason}")),
                 _ => {}

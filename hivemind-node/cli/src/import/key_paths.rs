@@ -28,6 +28,12 @@ fn folder(path: &str) -> String {
     if path.is_empty() { String::new() } else { format!("{path}/") }
 }
 
+/// Whether a path is an existing key without others below it.
+fn is_single_key(keys: &BTreeSet<&str>, path: &str) -> bool {
+    let folder = folder(path);
+    keys.contains(path) && !keys.range(folder.as_str()..).next().is_some_and(|key| key.starts_with(&folder))
+}
+
 /// The paths that cover a key, the shortest first.
 fn paths_to(key: &str) -> impl DoubleEndedIterator<Item = &str> {
     key.match_indices('/').map(|(end, _)| &key[..end]).chain([key])
@@ -51,7 +57,7 @@ pub(super) fn path_to_close<'k>(anonymous: &NameRules, key: &'k str) -> Option<&
     longest
 }
 
-/// The paths to protect: those that are closed to requests without a token, and the exceptions of tokens within these.
+/// The paths that are closed to requests without a token, and the exceptions of tokens within these.
 pub(super) fn paths_to_protect(anonymous: &NameRules, tokens: &[&NameRules], keys: &BTreeSet<&str>) -> BTreeSet<String> {
     let is_closed = |key: &str| anonymous.access(key) == Access::Deny;
     let mut paths: BTreeSet<&str> = keys.iter().filter(|key| is_closed(key)).filter_map(|key| path_to_close(anonymous, key)).collect();
@@ -78,32 +84,39 @@ pub(super) struct KeyGrants<'a> {
     samples: Vec<String>,
     /// The empty path is the whole table.
     pub(super) by_path: BTreeMap<String, Access>,
+    /// The first path that got no grant because of [`Grants::MAX`].
+    beyond_limit: Option<String>,
 }
 
 impl<'a> KeyGrants<'a> {
-    /// It stops soon after [`Grants::MAX`].
+    /// If there are too many paths, folders have priority over single keys.
     pub(super) fn new(rules: &'a NameRules, protected: &'a BTreeSet<String>, keys: &'a BTreeSet<&'a str>) -> Self {
-        let mut grants = KeyGrants { rules, protected, keys, samples: rules.samples().collect(), by_path: BTreeMap::new() };
-        let mut waiting = protected.clone();
-        waiting.insert(String::new());
+        let samples = rules.samples().collect();
+        let mut grants = KeyGrants { rules, protected, keys, samples, by_path: BTreeMap::new(), beyond_limit: None };
+        // A folder is sorted before the paths below it, so it gets its grant first.
+        let ranked = |path: String| (is_single_key(keys, &path), path);
+        let mut waiting: BTreeSet<(bool, String)> = protected.iter().cloned().chain([String::new()]).map(ranked).collect();
         for prefix in rules.prefixes.keys().filter(|prefix| !prefix.is_empty()) {
             match prefix.strip_suffix('/') {
-                Some(path) => waiting.extend([path.to_owned()]),
-                None => waiting.extend(grants.paths_with_prefix(prefix).chain([prefix.clone()])),
+                Some(path) => waiting.extend([ranked(path.to_owned())]),
+                None => waiting.extend(grants.paths_with_prefix(prefix).chain([prefix.clone()]).map(ranked)),
             }
         }
-        // A path is sorted before those below it, so it gets its grant first.
-        while let Some(path) = waiting.pop_first().filter(|_| grants.by_path.len() <= Grants::MAX) {
+        while let Some((_, path)) = waiting.pop_first() {
             if !path.is_empty() && !is_path(&path) {
                 continue;
             }
             let allowed = grants.lowest_in(&path);
             if allowed > grants.access(&any_below(&path)) {
+                if grants.by_path.len() == Grants::MAX {
+                    grants.beyond_limit = Some(path);
+                    break;
+                }
                 grants.by_path.insert(path.clone(), allowed);
             }
             // An exception below it prevents a grant on the whole path. Its neighbors can still have one each.
             if allowed < rules.access(&any_below(&path)) {
-                waiting.extend(grants.paths_with_prefix(&folder(&path)));
+                waiting.extend(grants.paths_with_prefix(&folder(&path)).map(ranked));
             }
         }
         grants
@@ -136,10 +149,16 @@ impl<'a> KeyGrants<'a> {
 
     /// The rules that allow more than the grants, each as a sentence.
     pub(super) fn losses(&self) -> Vec<String> {
+        if let Some(path) = &self.beyond_limit {
+            return vec![format!(
+                "It lacks a grant for {path:?} and for all other paths that are not listed, because a credential has at most {} grants; \
+                 narrow its policy, or move its keys into fewer first folders",
+                Grants::MAX
+            )];
+        }
         let is_lost = |key: &str| self.access(key) < self.rules.access(key);
         let mut losses = Vec::new();
-        let named_like_folders =
-            self.protected.iter().filter(|path| self.keys.contains(path.as_str()) && self.by_path.len() <= Grants::MAX);
+        let named_like_folders = self.protected.iter().filter(|path| self.keys.contains(path.as_str()));
         let single_keys: BTreeSet<&String> = self.rules.exact.keys().chain(named_like_folders).collect();
         for key in single_keys.into_iter().filter(|key| is_lost(key)) {
             let access = self.rules.access(key);
@@ -147,7 +166,7 @@ impl<'a> KeyGrants<'a> {
         }
         let prefixes: BTreeSet<&str> = self.rules.prefixes.keys().map(String::as_str).chain([""]).collect();
         let mut folders: BTreeSet<String> = self.protected.iter().map(|path| folder(path)).collect();
-        folders.retain(|folder| !prefixes.contains(folder.as_str()) && self.by_path.len() <= Grants::MAX);
+        folders.retain(|folder| !prefixes.contains(folder.as_str()));
         for prefix in prefixes.into_iter().chain(folders.iter().map(String::as_str)).filter(|prefix| is_lost(&any_with_prefix(prefix))) {
             let access = self.rules.access(&any_with_prefix(prefix)).name();
             let reason = match prefix.strip_suffix('/') {
@@ -173,6 +192,19 @@ mod tests {
     fn all_rules() -> Vec<(&'static str, bool, Access)> {
         let kinds = [true, false].into_iter().flat_map(|is_prefix| [Access::Deny, Access::Read, Access::Write].map(|all| (is_prefix, all)));
         kinds.flat_map(|(is_prefix, access)| NAMES.map(|name| (name, is_prefix, access))).collect()
+    }
+
+    #[test]
+    fn beyond_the_limit_of_grants_folders_come_first_and_the_loss_is_named() {
+        let single_keys: Vec<String> = (0..2 * Grants::MAX).map(|number| format!("flat{number}")).collect();
+        let keys = single_keys.iter().map(String::as_str).chain(["shop/a"]).collect();
+        let mut rules = NameRules::default();
+        rules.add("", true, Access::Write);
+        let protected = paths_to_protect(&NameRules::default(), &[&rules], &keys);
+        let grants = KeyGrants::new(&rules, &protected, &keys);
+        assert_eq!(grants.by_path.len(), Grants::MAX);
+        assert_eq!(grants.access("shop/a"), Access::Write);
+        assert_eq!(grants.losses().len(), 1);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_api::key_escape::{escape, unescape};
 use hivemind_api::model::{KeyEntry, StepBody};
 use hivemind_client::later::{MAX_STEPS, PROTECTED};
+use hivemind_core::printable::Printable;
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 
 use super::cluster::{self, Cluster, Entries, KEY_TABLE};
@@ -175,11 +176,24 @@ impl<'a> Keys<'a> {
             }
             batch.iter().for_each(|key| ledger.announce(&key.decision, self.revision));
             ledger.save(&cluster.client).await?;
-            cluster::transact(&cluster.key_client, KEY_TABLE, batch.iter().map(|key| key.step()).collect()).await?;
+            if let Err(error) = cluster::transact(&cluster.key_client, KEY_TABLE, batch.iter().map(|key| key.step()).collect()).await {
+                return Err(conflict(cluster, &batch, &error).await.unwrap_or(error));
+            }
             batch.iter().for_each(|key| ledger.confirm(&key.decision));
         }
         ledger.save(&cluster.client).await
     }
+}
+
+/// The error for a refused batch, if one of its keys has changed here since it was read.
+async fn conflict(cluster: &Cluster, batch: &[&Compared<'_>], error: &CliError) -> Option<CliError> {
+    let CliError::Refused(_) = error else { return None };
+    let here = cluster::read_entries(&cluster.key_client, KEY_TABLE, "").await.ok()?;
+    let changed = batch.iter().find(|key| here.by_key.get(&key.stored).map_or(0, |entry| entry.record.revision) != key.revision)?;
+    Some(CliError::Refused(format!(
+        "a program or the import on another host has just changed the key {}; run only one import at a time",
+        Printable(unescape(&changed.stored))
+    )))
 }
 
 impl Compared<'_> {

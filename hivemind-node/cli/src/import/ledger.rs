@@ -204,6 +204,18 @@ impl Ledger {
         self.set(&decision.name, decision.wanted.clone(), None);
     }
 
+    /// Whether [`mark`](Self::mark) has set this name.
+    pub(super) fn is_marked(&self, name: &str) -> bool {
+        self.notes.get(name).is_some_and(|note| note.source == self.datacenter && !note.left.is_absent())
+    }
+
+    /// Sets or clears a note that stands for no write, but tells the imports on other hosts something.
+    pub(super) fn mark(&mut self, name: &str, is_set: bool) {
+        if is_set != self.is_marked(name) {
+            self.set(name, if is_set { Version::of(&[]) } else { Version::default() }, None);
+        }
+    }
+
     fn set(&mut self, name: &str, left: Version, announced: Option<Announcement>) {
         let note = Note { source: self.datacenter.clone(), left, announced };
         if self.notes.get(name) != Some(&note) {

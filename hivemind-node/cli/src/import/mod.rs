@@ -143,7 +143,7 @@ pub(crate) async fn run(server: &ServerArgs, subcommand: &ImportSubcommand, prin
     Ok(())
 }
 
-/// `HOST:PORT`. An address on loopback is that of the agent's machine.
+/// `HOST:PORT`. A loopback address means the agent's machine.
 fn dns_of_agent(site: &Site, consul: &Consul) -> Option<String> {
     let address: SocketAddr = site.agent.dns_addresses.iter().find_map(|address| address.strip_prefix("tcp://")?.parse().ok())?;
     let is_remote = consul.host != "localhost" && !consul.host.starts_with("127.") && consul.host != "[::1]";
@@ -170,10 +170,11 @@ impl<'a> Import<'a> {
         let scope = Scope::new(site, cluster, &protections.paths);
         settings::plan(site, cluster, &scope, files, plan);
         let tokens = Tokens::plan(site, &scope, &cluster.client, &mut ledger, plan).await?;
-        let mut gaps = Gaps::of_other_hosts(site, cluster);
+        let mut gaps = Gaps::of_other_hosts(site, cluster, &ledger);
         let outside = OutsideServices::plan(site, &cluster.client, &mut ledger, &mut gaps, plan).await?;
         let mut host_files = HostFiles::open(cluster, datacenter)?;
         services.plan(site, host_files.as_mut(), &mut gaps, plan)?;
+        gaps.share(site, &mut ledger);
         Ok(Import { ledger, protections, keys, tokens, outside, host_files, gaps })
     }
 
@@ -200,12 +201,13 @@ impl<'a> Import<'a> {
         let mut comparison = Plan::default();
         self.keys.verify(&mut comparison);
         verify::health(site, cluster, &self.gaps, &mut comparison);
-        if let Some(mut consul_dns) = consul_dns {
-            let no_server = || CliError::Usage("this host has no DNS server; name one of the cluster with --dns".to_owned());
-            let mut own_dns = DnsClient::new(own_dns.or_else(|| dns_of_host(cluster)).ok_or_else(no_server)?.to_string(), "--dns");
-            verify::dns(site, cluster, &self.gaps, &mut consul_dns, &mut own_dns, &mut comparison).await?;
-        } else {
-            printer.note("DNS answers are not compared, because this agent has no DNS server; pass --consul-dns");
+        match (consul_dns, own_dns.or_else(|| dns_of_host(cluster))) {
+            (Some(mut consul_dns), Some(own_dns)) => {
+                let mut own_dns = DnsClient::new(own_dns.to_string(), "--dns");
+                verify::dns(site, cluster, &self.gaps, &mut consul_dns, &mut own_dns, &mut comparison).await?;
+            }
+            (None, _) => printer.note("DNS answers are not compared, because this agent has no DNS server; pass --consul-dns"),
+            (_, None) => printer.note("DNS answers are not compared, because this host has no DNS server; name one with --dns"),
         }
         printer.data(&comparison, Plan::text)?;
         printer.note(&comparison.summary());

@@ -18,6 +18,7 @@ use super::toml_table::TomlTable;
 use crate::error::CliError;
 
 const NO_MESH: &str = "hivemind has no service mesh; let its clients connect directly";
+const IN_OTHER_FILE: &str = "the agent has it from another file; pass all its files and folders";
 
 struct Service {
     id: String,
@@ -92,6 +93,13 @@ impl Services {
         service.obstacle.clone()
     }
 
+    /// A check of a service in a file of the agent that the import has not read.
+    fn unread_check<'a>(&self, id: &str, site: &'a Site) -> Option<&'a str> {
+        let mut of_service = site.own_checks.values().filter(|check| check.instance.is_empty() || check.instance == id);
+        let unread = of_service.find(|check| !self.has_check(&check.id) && site.agent.has_check_in_files(&check.id))?;
+        Some(&unread.id)
+    }
+
     fn has_check(&self, id: &str) -> bool {
         self.checks.iter().any(|check| check.id == id)
     }
@@ -110,6 +118,12 @@ impl Services {
         let mut obstacles = BTreeMap::new();
         let mut texts = BTreeMap::new();
         for (id, service) in &self.by_id {
+            // An earlier import may have written the file with that check, so the file stays.
+            if let Some(check) = self.unread_check(id, site) {
+                gaps.add(&site.agent.node_name, id, "the import has not read all its checks");
+                plan.add(Kind::Service, id, Verdict::CannotMove, format!("it needs the check {check}, and {IN_OTHER_FILE}"));
+                continue;
+            }
             let no_folder = || files.is_none().then(|| "run the import on the host of the agent, which needs the role host".to_owned());
             match self.obstacle(service, site).or_else(no_folder) {
                 Some(obstacle) => drop(obstacles.insert(id.clone(), obstacle)),
@@ -119,6 +133,14 @@ impl Services {
         let mut moved = BTreeSet::new();
         if let Some(files) = &mut files {
             files.plan_deletions(|id| self.by_id.contains_key(id) || site.own_instances.contains_key(id), plan)?;
+            // A file from an earlier import would lack a check, and keep a dead service in DNS.
+            for (id, obstacle) in &mut obstacles {
+                match files.withdraw(id)? {
+                    Step::Delete => *obstacle += &format!(". Until then, {} is deleted", files.name_of(id)),
+                    Step::Keep(_) => *obstacle += &format!(". {} was changed here, and still publishes it", files.name_of(id)),
+                    _ => {}
+                }
+            }
             obstacles.extend(files.remove_invalid(&mut texts)?);
             for (id, text) in texts {
                 let step = files.decide(&id, text)?;
@@ -185,7 +207,7 @@ impl Services {
             let is_in_other_file = instance.kind.is_empty() && site.agent.has_in_files(id);
             if is_in_other_file {
                 gaps.add(&site.agent.node_name, id, "the import has not read its file");
-                plan.add(Kind::Service, id, Verdict::CannotMove, "the agent has it from another file; pass all its files and folders");
+                plan.add(Kind::Service, id, Verdict::CannotMove, IN_OTHER_FILE);
                 continue;
             }
             if !instance.kind.is_empty() {
@@ -197,7 +219,8 @@ impl Services {
             plan.add(Kind::Service, id, Verdict::CannotMove, again);
         }
         for id in site.own_checks.keys().filter(|id| !self.has_check(id)) {
-            plan.add(Kind::Check, id, Verdict::CannotMove, "it is in none of these files; register it again after the switch");
+            let registered = "it is in none of these files; register it again after the switch";
+            plan.add(Kind::Check, id, Verdict::CannotMove, if site.agent.has_check_in_files(id) { IN_OTHER_FILE } else { registered });
         }
     }
 }

@@ -8,16 +8,16 @@ use serde_json::Value;
 use super::cluster::{CONSUL_ROLE, Cluster};
 use super::consul::agent_files::{AgentFiles, Definition};
 use super::consul::fields::Fields;
-use super::consul::policy::{Access, any_with_prefix};
+use super::consul::policy::{Access, Rules, any_with_prefix};
 use super::consul::site::{Agent, Site};
 use super::plan::{Kind, Plan, Verdict};
-use super::tokens::{Rights, Scope};
+use super::tokens::{Rights, Scope, label};
 
 /// The settings in files whose values the running agent reports. They have lines of their own.
-const COMPARED: &str = "datacenter node_name node_meta domain alt_domain acl_default_policy acl_enable_key_list_policy";
+const COMPARED: &str = "datacenter node_name node_meta domain alt_domain acl_token acl_default_policy acl_enable_key_list_policy";
 
 /// What becomes of the other settings in files. A name that ends in `_` stands for all with this start.
-const KNOWN: [(&str, Verdict, &str); 9] = [
+const KNOWN: [(&str, Verdict, &str); 8] = [
     (
         "server bootstrap bootstrap_expect retry_ start_join start_join_wan rejoin_after_leave data_dir node_id disable_ raft_ autopilot \
          performance gossip_ serf_ leave_on_terminate skip_leave_on_interrupt reconnect_ protocol pid_file primary_datacenter \
@@ -37,7 +37,6 @@ const KNOWN: [(&str, Verdict, &str); 9] = [
     ("ui ui_", Verdict::Differs, "`hivemind ui` opens the console"),
     ("recursor recursors", Verdict::CannotMove, "hivemind answers only for its zones; let a resolver forward these to it"),
     ("connect config_entries enable_central_service_config", Verdict::CannotMove, "hivemind has no service mesh"),
-    ("acl_token", Verdict::CannotMove, DEFAULT_TOKEN),
 ];
 
 const DEFAULT_TOKEN: &str = "requests without a token have the grants of their host; give the token to the programs that rely on it";
@@ -53,9 +52,9 @@ pub(super) fn plan(site: &Site, cluster: &Cluster, scope: &Scope<'_>, files: &Ag
     plan_addresses(agent, cluster, plan);
     plan_zones(agent, cluster, plan);
     for (name, value) in agent.node_meta.iter().filter(|(name, _)| !name.starts_with("consul-")) {
-        let label = format!("{name}={value}");
-        let has_label = cluster.settings.as_ref().is_some_and(|settings| settings.commands.labels.contains(&label));
-        compare(plan, format!("node metadata {label}"), has_label, "add it to the setting `labels`");
+        let pair = format!("{name}={value}");
+        let has_label = cluster.settings.as_ref().is_some_and(|settings| settings.commands.labels.contains(&pair));
+        compare(plan, format!("node metadata {pair}"), has_label, "add it to the setting `labels`");
     }
     plan_anonymous(site, cluster, scope, plan);
     if files.settings.is_empty() {
@@ -117,7 +116,15 @@ fn plan_zones(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
 }
 
 fn plan_anonymous(site: &Site, cluster: &Cluster, scope: &Scope<'_>, plan: &mut Plan) {
-    let rules = &site.acl.anonymous;
+    let closed = Rules::with_default(Access::Deny);
+    let mut rules = &site.acl.anonymous;
+    if let Some(token) = site.acl.default_token() {
+        plan.add(Kind::Setting, "the default token of the agent", Verdict::CannotMove, format!("it is {}; {DEFAULT_TOKEN}", label(token)));
+        // The anonymous token does not count on this agent, and must not open what its default token closes.
+        if !token.rules.as_ref().is_ok_and(|own| own.includes(rules)) {
+            rules = &closed;
+        }
+    }
     let highest = rules.keys.highest().max(rules.services.highest());
     // The setting opens all services, and all keys that are not protected.
     let by_default = rules.keys.access(&any_with_prefix("")).min(rules.services.lowest());
@@ -163,12 +170,7 @@ fn plan_setting(name: &str, value: Value, file: &str, plan: &mut Plan) {
     let blocks = Fields::all_in(value).unwrap_or_default();
     match name.to_lowercase().as_str() {
         name if COMPARED.split(' ').any(|compared| compared == name) => {}
-        "acl" => {
-            if blocks.into_iter().any(|mut acl| acl.block("tokens").is_ok_and(|mut tokens| tokens.has("default"))) {
-                add("acl.tokens.default", Verdict::CannotMove, DEFAULT_TOKEN);
-            }
-            add(name, Verdict::Same, "its tokens are among those below, and the rest is about running Consul itself");
-        }
+        "acl" => add(name, Verdict::Same, "its tokens are among those below, and the rest is about running Consul itself"),
         "watches" => {
             for mut watch in blocks {
                 let parts = ["type", "key", "prefix", "service", "name"].map(|name| watch.text(name).ok().flatten());

@@ -77,12 +77,13 @@ impl<'a> Scope<'a> {
         // These come last, because a prefix can give so many that the limit cuts them off.
         self.add_registrations(rules, &mut rights);
         if rights.grants.len() > Grants::MAX {
+            let lacking = rights.grants.split_off(Grants::MAX);
             rights.losses.push(format!(
-                "It lacks `{}` and the later grants, because the limit is {}",
-                rights.grants[Grants::MAX],
+                "It lacks `{}` and {} more to register, because a credential has at most {} grants; give its program a second credential",
+                lacking[0],
+                lacking.len() - 1,
                 Grants::MAX
             ));
-            rights.grants.truncate(Grants::MAX);
         }
         if self.outside_nodes.iter().any(|node| rules.nodes.access(node) == Access::Write) {
             rights.losses.push("To register an outside service, it needs the grant `write global/registry/srv/NAME`".to_owned());
@@ -143,7 +144,7 @@ fn version(right: Option<Right>, grants: &[String]) -> Version {
 }
 
 /// A label cannot change, so the accessor at its end finds the credential again.
-fn label(token: &Token) -> String {
+pub(super) fn label(token: &Token) -> String {
     let room = Label::MAX_LEN.saturating_sub(token.accessor.len() + 1);
     let description: String = token.description.replace(char::is_control, " ").chars().take(room).collect();
     format!("{} {}", description.trim(), token.accessor).trim().to_owned()

@@ -26,8 +26,10 @@ pub(super) fn health(site: &Site, cluster: &Cluster, gaps: &Gaps, plan: &mut Pla
             plan.add(Kind::Health, subject, Verdict::Same, status_name(node.status_of(instance)));
             continue;
         };
+        // A gap explains only why an instance is not served.
+        let is_served = listed.is_some_and(|listed| status_of(listed) != HealthStatus::Failing);
         match gaps.get(node, instance) {
-            Some(gap) if gap.is_expected => plan.add(Kind::Health, subject, Verdict::CannotMove, &gap.reason),
+            Some(gap) if gap.is_expected && !is_served => plan.add(Kind::Health, subject, Verdict::CannotMove, &gap.reason),
             Some(gap) if listed.is_none() => plan.add(Kind::Health, subject, Verdict::Differs, format!("{difference}: {}", gap.reason)),
             _ => plan.add(Kind::Health, subject, Verdict::Differs, difference),
         }
@@ -42,16 +44,19 @@ fn status_name(status: HealthStatus) -> &'static str {
     }
 }
 
-fn difference(node: &Node, instance: &Instance, listed: Option<&ListedInstance>) -> Option<String> {
-    let Some(listed) = listed else { return Some("only Consul has it".to_owned()) };
-    let here = &listed.detail.instance;
-    let status_here = match here.status {
+fn status_of(listed: &ListedInstance) -> HealthStatus {
+    match listed.detail.instance.status {
         ServiceStatus::Passing | ServiceStatus::Unchecked => HealthStatus::Passing,
         ServiceStatus::Warning => HealthStatus::Warning,
         ServiceStatus::Failing | ServiceStatus::Draining | ServiceStatus::Maintenance | ServiceStatus::Unknown => HealthStatus::Failing,
-    };
+    }
+}
+
+fn difference(node: &Node, instance: &Instance, listed: Option<&ListedInstance>) -> Option<String> {
+    let Some(listed) = listed else { return Some("only Consul has it".to_owned()) };
+    let here = &listed.detail.instance;
     let status = node.status_of(instance);
-    if status != status_here {
+    if status != status_of(listed) {
         let output = if here.output.is_empty() { String::new() } else { format!(": {}", here.output) };
         return Some(format!("it is {} in Consul, and {} here{output}", status_name(status), here.status.name()));
     }

@@ -117,9 +117,11 @@ impl Draft<'_> {
     }
 
     fn authorize(&self, source: Source, entry: &ServiceEntry) -> Result<(), ServiceRequestError> {
-        if source != Source::WithId && self.request.requester.is_limited {
+        // An operator gives a service in a host file an id so that its program can name it.
+        let is_for_programs = source != Source::Registry && entry.id.is_some();
+        if !is_for_programs && self.request.requester.is_limited {
             return Err(Forbidden(format!(
-                "`{}` was not registered with an id, so only `hivemind service` with the right admin can change it",
+                "`{}` was not defined on this host with an id, so only `hivemind service` with the right admin can change it",
                 ServiceSelector::from(entry)
             )));
         }
@@ -334,12 +336,8 @@ impl Draft<'_> {
         }
         // Several services in host files can wait for the same report.
         for (key, check) in in_files.checks.iter().filter(|(key, check)| key.id == id && check.probe == Probe::Report) {
-            match entry_of(key) {
-                // An operator gives a service an id so that its program can name it.
-                Some(entry) if entry.id.is_some() => self.authorize(Source::WithId, entry)?,
-                Some(entry) => self.authorize(Source::Files, entry)?,
-                None => continue,
-            }
+            let Some(entry) = entry_of(key) else { continue };
+            self.authorize(Source::Files, entry)?;
             self.add_report(key.clone(), check.clone(), health);
         }
         Ok(())

@@ -1,27 +1,35 @@
 //! Reads the tokens of Consul, each with the rules of its policies, roles and identities.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hivemind_client::percent_encoded;
 use hivemind_core::time::Timestamp;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
+use tokio::time::{Instant, sleep};
 
 use super::connection::{Consul, TOKEN_ADVICE};
 use super::policy::{Access, Rules};
 use crate::error::CliError;
 
 const ANONYMOUS_ACCESSOR: &str = "00000000-0000-0000-0000-000000000002";
+/// How long the import waits until each token has an accessor id, and the time between its requests.
+const ACCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
+const ACCESSOR_POLL: Duration = Duration::from_millis(250);
 
-/// Who may do what in Consul.
+/// The tokens of Consul, and their rules.
 pub(crate) struct Acl {
     pub(crate) is_enabled: bool,
     /// The rules for requests without a token.
     pub(crate) anonymous: Rules,
     /// All other tokens.
     pub(crate) tokens: Vec<Token>,
+    /// The accessor of the token that this agent uses in place of the anonymous one. Its files may not have it.
+    default_accessor: Option<String>,
 }
 
 pub(crate) struct Token {
@@ -85,24 +93,26 @@ struct Definitions<'a> {
 }
 
 impl Acl {
-    /// Everybody may do everything.
+    /// A Consul without ACLs allows every request.
     pub(crate) fn disabled() -> Self {
-        Acl { is_enabled: false, anonymous: Rules::with_default(Access::Write), tokens: Vec::new() }
+        Acl { is_enabled: false, anonymous: Rules::with_default(Access::Write), tokens: Vec::new(), default_accessor: None }
+    }
+
+    /// The token that this agent uses for requests without one.
+    pub(crate) fn default_token(&self) -> Option<&Token> {
+        self.tokens.iter().find(|token| Some(&token.accessor) == self.default_accessor.as_ref())
     }
 
     /// Fails unless the token of the connection sees everything. Consul shortens its lists for other tokens without an error.
     pub(crate) async fn read(consul: &Consul, datacenter: &str, default: Access) -> Result<Self, CliError> {
         let own: Holder = consul.get("acl/token/self").await?;
         let mut definitions = Definitions { datacenter, default, policies: BTreeMap::new(), roles: BTreeMap::new() };
-        for Link { id } in list(consul, "acl/policies").await? {
-            let policy = consul.get(&format!("acl/policy/{}", percent_encoded(&id))).await?;
-            definitions.policies.insert(id, policy);
-        }
+        definitions.policies = read_each(consul, "acl/policies", "acl/policy").await?;
         definitions.roles = list::<Holder>(consul, "acl/roles").await?.into_iter().map(|role| (role.id.clone(), role)).collect();
         check_sees_everything(definitions.rules_of(&own))?;
-        let mut acl = Acl { is_enabled: true, anonymous: Rules::with_default(default), tokens: Vec::new() };
-        for listed in list::<Holder>(consul, "acl/tokens").await? {
-            let token: Holder = consul.get(&format!("acl/token/{}", percent_encoded(&listed.id))).await?;
+        let default_accessor = read_default_accessor(consul).await?;
+        let mut acl = Acl { is_enabled: true, anonymous: Rules::with_default(default), tokens: Vec::new(), default_accessor };
+        for token in read_each::<Holder>(consul, "acl/tokens", "acl/token").await?.into_values() {
             let rules = definitions.rules_of(&token);
             if token.id == ANONYMOUS_ACCESSOR {
                 let unknown = |reason| format!("cannot tell which keys are closed, because the anonymous token is unclear: {reason}");
@@ -117,8 +127,54 @@ impl Acl {
     }
 }
 
-async fn list<T: serde::de::DeserializeOwned>(consul: &Consul, path: &str) -> Result<Vec<T>, CliError> {
+/// Without a default token, Consul refuses the request, or names the anonymous token.
+async fn read_default_accessor(consul: &Consul) -> Result<Option<String>, CliError> {
+    let path = "acl/token/self";
+    let answer = consul.without_token().send(path).await?;
+    if answer.status.is_client_error() {
+        return Ok(None);
+    }
+    Ok(Some(consul.parse::<Holder>(path, &answer)?.id))
+}
+
+async fn list<T: DeserializeOwned>(consul: &Consul, path: &str) -> Result<Vec<T>, CliError> {
     Ok(consul.get::<Option<Vec<T>>>(path).await?.unwrap_or_default())
+}
+
+/// Reads each object of a list at `FOLDER/ID`, because lists lack rules and secrets. The result has them by their ids.
+async fn read_each<T: DeserializeOwned>(consul: &Consul, list_path: &str, folder: &str) -> Result<BTreeMap<String, T>, CliError> {
+    let mut objects = BTreeMap::new();
+    for id in list_ids(consul, list_path).await? {
+        match consul.get(&format!("{folder}/{}", percent_encoded(&id))).await {
+            Ok(object) => {
+                objects.insert(id, object);
+            }
+            // Vault and Nomad delete tokens all the time. Consul gives the same error if it refuses the token of the import.
+            Err(error) => {
+                if list_ids(consul, list_path).await?.contains(&id) {
+                    return Err(error);
+                }
+            }
+        }
+    }
+    Ok(objects)
+}
+
+/// The ids in a list of policies or tokens. A new legacy token has none until Consul's leader assigns it, about a second later.
+async fn list_ids(consul: &Consul, path: &str) -> Result<Vec<String>, CliError> {
+    let deadline = Instant::now() + ACCESSOR_TIMEOUT;
+    loop {
+        let ids: Vec<String> = list::<Holder>(consul, path).await?.into_iter().map(|listed| listed.id).collect();
+        if !ids.iter().any(String::is_empty) {
+            return Ok(ids);
+        }
+        if Instant::now() >= deadline {
+            return Err(CliError::NoAnswer(format!(
+                "{consul} has legacy tokens without an accessor id; try again when `consul acl token list` shows all ids; nothing was changed"
+            )));
+        }
+        sleep(ACCESSOR_POLL).await;
+    }
 }
 
 /// A time that cannot be read counts as over.

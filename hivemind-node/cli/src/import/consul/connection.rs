@@ -43,6 +43,7 @@ pub(crate) struct ConnectionArgs {
     consul_ca_file: Option<PathBuf>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Consul {
     /// `HOST:PORT`, or the path of a Unix socket.
     address: String,
@@ -52,6 +53,7 @@ pub(crate) struct Consul {
     token: Option<HeaderValue>,
 }
 
+#[derive(Clone)]
 enum Transport {
     Plain,
     Tls(TlsConnector, ServerName<'static>),
@@ -94,6 +96,10 @@ impl Consul {
         Ok(Consul { address: format!("{}:{port}", url.written_host()), transport, host: url.written_host().to_owned(), token })
     }
 
+    pub(crate) fn without_token(&self) -> Self {
+        Consul { token: None, ..self.clone() }
+    }
+
     /// Gets JSON from a path below `/v1/`. Any status but 200 is an error.
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, CliError> {
         self.parse(path, &self.send(path).await?)
@@ -105,7 +111,7 @@ impl Consul {
             StatusCode::OK if answer.is_filtered => Err(CliError::Refused(format!("{self} hides a part of /v1/{path}; {TOKEN_ADVICE}"))),
             StatusCode::OK => serde_json::from_slice(&answer.body).map_err(|error| {
                 // The text of the error can quote a secret.
-                self.no_answer(path, &format!("its answer is not that of Consul, at byte {}", error.column()))
+                self.no_answer(path, &format!("it does not answer like Consul, at byte {}", error.column()))
             }),
             StatusCode::FORBIDDEN => Err(CliError::Refused(format!("{self} refuses /v1/{path}: {}; {TOKEN_ADVICE}", text()))),
             status => Err(self.no_answer(path, &format!("status {status}: {}", text()))),

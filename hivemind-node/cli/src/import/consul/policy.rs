@@ -77,6 +77,11 @@ impl NameRules {
         self.samples().map(|name| self.access(&name)).max().unwrap_or(self.default)
     }
 
+    /// Whether it allows at least as much as `other`, for every name.
+    fn includes(&self, other: &NameRules) -> bool {
+        self.samples().chain(other.samples()).all(|name| self.access(&name) >= other.access(&name))
+    }
+
     pub(crate) fn add(&mut self, name: &str, is_prefix: bool, access: Access) {
         let rules = if is_prefix { &mut self.prefixes } else { &mut self.exact };
         rules.entry(name.to_owned()).and_modify(|known| *known = known.merged(access)).or_insert(access);
@@ -107,6 +112,11 @@ impl Rules {
     /// Whether the token can manage tokens, and nothing is closed to it.
     pub(crate) fn is_management(&self) -> bool {
         self.acl == Some(Access::Write) && [&self.keys, &self.services, &self.nodes].iter().all(|names| names.lowest() == Access::Write)
+    }
+
+    /// Whether these allow at least as much as `other`, for all keys, services and nodes.
+    pub(crate) fn includes(&self, other: &Rules) -> bool {
+        self.keys.includes(&other.keys) && self.services.includes(&other.services) && self.nodes.includes(&other.nodes)
     }
 
     /// Adds a policy. In the legacy syntax, each name is a prefix.

@@ -48,20 +48,29 @@ pub(crate) struct Agent {
     has_acls: bool,
     #[serde(rename = "ACLDefaultPolicy")]
     default_policy: String,
-    /// Where newer versions have the default policy.
+    /// Newer versions have the default policy in this object.
     #[serde(rename = "ACLResolverSettings")]
     resolver: Option<Box<Agent>>,
     /// The services in its files.
     #[serde(deserialize_with = "or_default")]
-    services: Vec<FileService>,
+    services: Vec<FileDefinition>,
+    /// The checks in its files that are outside of a service's block.
+    #[serde(deserialize_with = "or_default")]
+    checks: Vec<FileDefinition>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
-struct FileService {
+struct FileDefinition {
     #[serde(rename = "ID")]
     id: String,
     name: String,
+}
+
+impl FileDefinition {
+    fn has_id(&self, id: &str) -> bool {
+        self.id == id || (self.id.is_empty() && self.name == id)
+    }
 }
 
 #[derive(Deserialize)]
@@ -115,7 +124,12 @@ impl Agent {
 
     /// Whether one of its files defines the instance with this id.
     pub(crate) fn has_in_files(&self, id: &str) -> bool {
-        self.services.iter().any(|service| service.id == id || (service.id.is_empty() && service.name == id))
+        self.services.iter().any(|service| service.has_id(id))
+    }
+
+    /// The same for a check.
+    pub(crate) fn has_check_in_files(&self, id: &str) -> bool {
+        self.checks.iter().any(|check| check.has_id(id))
     }
 }
 
