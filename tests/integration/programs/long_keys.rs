@@ -1,6 +1,7 @@
 //! Keys of 4 KiB, through the tool.
 
 use hivemind_test_support::host::Host;
+use serde_json::{Value, json};
 
 use crate::backup_files::tool;
 
@@ -38,4 +39,19 @@ fn keys_of_4_kib_survive_an_export_a_restart_and_a_backup() {
     other.set_up(&["restore", "--without-key", "--yes", &file, "--http-listen", "127.0.0.1:0"]).success();
     let _daemon = other.start_daemon();
     assert_keys(&other);
+}
+
+#[test]
+fn many_long_keys_between_short_ones_survive_a_restart_and_can_be_deleted_at_once() {
+    let (host, daemon) = Host::first_voter();
+    let key = |number: usize| format!("w/{number:05}{}", if number % 82 == 81 { String::new() } else { "x".repeat(1_100) });
+    let entries: Vec<Value> = (0..2_000).map(|number| json!({ "key": key(number), "flags": 0, "value": "" })).collect();
+    host.hivemind_with_input(&["kv", "import", "-"], json!(entries).to_string()).success();
+    daemon.stop();
+
+    let _daemon = host.start_daemon();
+    let exported = || tool(&host, "kv export").json::<Vec<Value>>().len();
+    assert_eq!(exported(), entries.len());
+    tool(&host, "kv delete --prefix w/").success();
+    assert_eq!(exported(), 0);
 }

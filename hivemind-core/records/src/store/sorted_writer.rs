@@ -11,6 +11,10 @@ use super::sorted_file::{FileHead, SortedFile};
 /// A block with keys above this size grows until it has about [`LONG_KEYS_PER_BLOCK`].
 const LONG_KEY_BYTES: usize = 600;
 const LONG_KEYS_PER_BLOCK: usize = 16;
+/// The places in [`Encoder::levels`].
+const LEAF: usize = 0;
+const INDEX: usize = 1;
+const TOP: usize = 2;
 
 /// Turns entries into the bytes of a file. The same entries give the same bytes.
 pub(super) struct Encoder {
@@ -36,7 +40,7 @@ impl Encoder {
 
     /// Whether an entry with this key may come next.
     pub(super) fn accepts(&self, key: &[u8]) -> bool {
-        self.entries == 0 || key > &self.levels[0].last_key[..]
+        self.entries == 0 || key > &self.levels[LEAF].last_key[..]
     }
 
     pub(super) fn add(&mut self, key: &[u8], value: &[u8], body: &[u8]) {
@@ -45,7 +49,7 @@ impl Encoder {
             true => Entry { key, value, body: &[], place: Some(self.write(body)) },
             false => Entry { key, value, body, place: None },
         };
-        self.levels[0].add(entry);
+        self.levels[LEAF].add(entry);
         if let Some(keys) = &mut self.keys {
             keys.push(KeyHash::of(key));
         }
@@ -54,25 +58,27 @@ impl Encoder {
         self.bytes += entry.bytes();
         // The level above repeats the last key of each block, and stays in memory. So a block needs several entries.
         let min_bytes = if key.len() > LONG_KEY_BYTES { LONG_KEYS_PER_BLOCK * key.len() } else { 0 };
-        self.end_blocks(self.block_bytes.max(min_bytes));
+        let full = self.block_bytes.max(min_bytes);
+        if self.levels[LEAF].bytes() >= full {
+            self.end_block(LEAF);
+            if self.levels[INDEX].bytes() >= full {
+                self.end_block(INDEX);
+            }
+        }
     }
 
-    /// Writes the leaf and the index block if they have at least this size.
-    fn end_blocks(&mut self, bytes: usize) {
-        for level in 0..2 {
-            if self.levels[level].bytes() < bytes {
-                continue;
-            }
-            let block = self.levels[level].take();
-            let key = self.levels[level].last_key.clone();
-            let place = Some(self.write(&block));
-            let mut value = self.entries.to_le_bytes().to_vec();
-            if let Some(keys) = self.keys.as_mut().filter(|_| level == 0) {
-                write_filter(keys, &mut value);
-                keys.clear();
-            }
-            self.levels[level + 1].add(Entry { key: &key, value: &value, body: &[], place });
+    /// Writes the leaf or the index block, and adds it to the level above.
+    fn end_block(&mut self, level: usize) {
+        let block = self.levels[level].take();
+        assert_eq!(self.levels[LEAF].bytes(), 0, "the level above counts all entries so far, so none may be in an open leaf");
+        let key = self.levels[level].last_key.clone();
+        let place = Some(self.write(&block));
+        let mut value = self.entries.to_le_bytes().to_vec();
+        if let Some(keys) = self.keys.as_mut().filter(|_| level == LEAF) {
+            write_filter(keys, &mut value);
+            keys.clear();
         }
+        self.levels[level + 1].add(Entry { key: &key, value: &value, body: &[], place });
     }
 
     fn write(&mut self, bytes: &[u8]) -> Place {
@@ -86,15 +92,19 @@ impl Encoder {
 
     /// Writes the last blocks. Returns the place of the top block.
     pub(super) fn end(&mut self) -> Place {
-        self.end_blocks(1);
-        let top = self.levels[2].take();
+        for level in [LEAF, INDEX] {
+            if self.levels[level].bytes() > 0 {
+                self.end_block(level);
+            }
+        }
+        let top = self.levels[TOP].take();
         self.write(&top)
     }
 
     pub(super) fn head(&self, id: FileId, top: Place) -> FileHead {
         assert_eq!(id.bytes, self.length, "the file has all bytes");
         let first = self.first.clone().unwrap_or_default();
-        FileHead { id, top, entries: self.entries, bytes: self.bytes, first, last: self.levels[0].last_key.clone().into() }
+        FileHead { id, top, entries: self.entries, bytes: self.bytes, first, last: self.levels[LEAF].last_key.clone().into() }
     }
 }
 
@@ -130,5 +140,43 @@ impl SortedWriter {
         self.file.append(&self.encoder.output)?;
         let handle = self.file.finish(None)?;
         Ok(Part::new(SortedFile::new(self.encoder.head(handle.id(), top), Some(handle))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::store::block::ReadMode;
+    use crate::store::fixture::MemoryFiles;
+    use crate::store::sorted_file::Cursor;
+
+    /// Runs of keys with one length, on both sides of [`LONG_KEY_BYTES`].
+    fn key_lengths() -> impl Strategy<Value = Vec<usize>> {
+        let length = prop_oneof![4..40_usize, LONG_KEY_BYTES - 2..LONG_KEY_BYTES + 3, 1_000..13_000_usize];
+        prop::collection::vec((length, 1..40_usize), 1..12)
+            .prop_map(|runs| runs.into_iter().flat_map(|(length, count)| std::iter::repeat_n(length, count)).collect())
+    }
+
+    proptest! {
+        #[test]
+        fn each_entry_is_found_by_its_key_and_its_number_with_any_mix_of_lengths(lengths in key_lengths(), has_filters: bool) {
+            let key_of = |(number, length): (u32, &usize)| [&number.to_be_bytes()[..], &vec![b'k'; length - 4]].concat();
+            let keys: Vec<Vec<u8>> = (0..).zip(&lengths).map(key_of).collect();
+            let mut writer = SortedWriter::new(&MemoryFiles::default(), has_filters).unwrap();
+            for key in &keys {
+                writer.add(key, b"value", b"").unwrap();
+            }
+            let file = writer.finish().unwrap().file;
+            for (number, key) in (0..).zip(&keys) {
+                prop_assert_eq!(Cursor::new(&file, ReadMode::Once).seek(key).unwrap(), number);
+                let mut cursor = Cursor::new(&file, ReadMode::Once);
+                cursor.load(number).unwrap();
+                prop_assert!(cursor.entry(number).unwrap().key == &key[..]);
+                prop_assert!(!has_filters || file.may_have(key, KeyHash::of(key)).unwrap());
+            }
+            prop_assert_eq!(file.readable_leaves().map(|leaf| leaf.block.len).sum::<usize>(), keys.len());
+        }
     }
 }

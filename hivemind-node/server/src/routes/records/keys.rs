@@ -28,6 +28,8 @@ use crate::response;
 
 /// The maximum number of keys that one request deletes.
 const MAX_DELETED: usize = 1_000;
+/// The maximum size of these keys together. It leaves room for the rest of a command.
+const MAX_DELETED_BYTES: usize = 512 << 10;
 /// For this time, a node does not ask again whether a stream is a table.
 const KNOWN_TABLE_TIME: Duration = Duration::from_secs(5);
 
@@ -214,6 +216,15 @@ async fn delete_keys(request: &RequestContext, query: &DeleteKeysQuery) -> Resul
         let without_marks = page.records.iter().filter(|record| !record.subject.as_str().starts_with(PROTECTED));
         keys.extend(without_marks.map(|record| (record.subject.clone(), record.revision)));
         more = page.has_more;
+    }
+    let mut bytes = 0;
+    let is_beyond_limit = |(key, _): &(Subject, _)| {
+        bytes += key.as_str().len();
+        bytes > MAX_DELETED_BYTES
+    };
+    if let Some(first_left) = keys.iter().position(is_beyond_limit) {
+        keys.truncate(first_left);
+        more = true;
     }
     let left_out = region.left_out(&query.table, selected.common_prefix()).await?;
     let mut deleted = DeletedKeys::new(0, more);
