@@ -93,8 +93,8 @@ impl ConsumerReader {
     }
 
     async fn fetch_over_http(&mut self, http: &HttpClient, max: u16, waits: bool) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
-        let (records, has_gap) =
-            http.fetch(&self.client.region, (&self.stream, &self.consumer, &self.id), &self.settled, max, waits).await?;
+        let names = (&self.stream, &self.consumer, self.id.as_str());
+        let (records, has_gap) = http.fetch(&self.client.region, names, &self.settled, max, waits, self.client.batches.next()).await?;
         self.has_gap |= has_gap;
         self.settled.clear();
         Ok(records)

@@ -199,6 +199,8 @@ impl HttpClient {
     }
 
     /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for them. Also returns whether there is a gap.
+    ///
+    /// `key` lets it get a lost answer again. Otherwise its records would use up an attempt, and delay their subjects until the timeout.
     pub(super) async fn fetch(
         &self,
         region: &str,
@@ -206,6 +208,7 @@ impl HttpClient {
         settled: &[(Revision, Settlement)],
         max: u16,
         waits: bool,
+        key: u128,
     ) -> Result<(Delivered, bool), ClientError> {
         let (reader, mut has_gap) = (Some(reader.to_owned()), false);
         let revisions =
@@ -230,7 +233,9 @@ impl HttpClient {
         }
         (body.max, body.reader) = (Some(max), reader);
         let path = if waits { path.waiting(WAIT) } else { path };
-        let model::Fetched { records, gap } = parse(&self.send(&path.post().json(&body)).await?)?;
+        let request = path.post().json(&body);
+        let response = if max == 0 { self.send(&request).await } else { self.send_until_decided(&request.idempotency_key(key)).await };
+        let model::Fetched { records, gap } = parse(&response?)?;
         let delivered = records.into_iter().map(|delivered| {
             let record = record(delivered.record)?;
             Ok((Delivery { revision: record.revision, attempt: delivered.attempt }, record))

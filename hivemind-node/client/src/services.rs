@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use hivemind_api::PREFER_COMPLETE;
 use hivemind_api::model::{ApiErrorKind, ListedInstance, ServicePage};
-use hivemind_api::registry::{Entry, EntryPath};
+use hivemind_api::registry::{Endpoint, Entry, EntryPath};
 use hivemind_sections::catalog::names;
 use hivemind_sections::{Section as _, ServiceInstances, ServiceSection};
 use hivemind_types::wire::region::RegionName;
@@ -39,6 +39,7 @@ impl RegionClient {
     /// Registers an instance of a service for as long as the result lives. If the program fails, the instance disappears after 15 s.
     ///
     /// The endpoint is a URL, or an address with a port. Services are in no region, and this needs the grant `write global/registry`.
+    /// Over HTTP, an endpoint on `localhost` is registered only at the client's first node, which must run on this machine.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -57,6 +58,7 @@ impl RegionClient {
             client: RegionClient { region: RegionName::GLOBAL.into(), ..self.clone() },
             path: EntryPath::Host { service: entry_name(service)?, host: entry_name(instance)? },
             json: json!({ "name": instance, "endpoints": { "main": endpoint } }).to_string(),
+            is_local: Endpoint::parse(endpoint).is_some_and(|endpoint| endpoint.is_local()),
         };
         let revision = Box::pin(entry.put()).await?;
         let (errors, error) = watch::channel(None);
@@ -172,6 +174,8 @@ struct OwnEntry {
     client: RegionClient,
     path: EntryPath,
     json: String,
+    /// Whether the endpoint is on `localhost`. Each node would take that to be its own machine.
+    is_local: bool,
 }
 
 impl OwnEntry {
@@ -204,7 +208,7 @@ impl OwnEntry {
     async fn put(&self) -> Result<Revision, ClientError> {
         let Some(http) = self.client.http() else { return self.put_through_node().await };
         let request = routes::registry_entry(&self.path).with_ttl(DEFAULT_TTL).put().content("application/json", self.json.clone().into());
-        let response = http.send_until_decided(&request).await?;
+        let response = if self.is_local { http.send_to_first(&request).await? } else { http.send_until_decided(&request).await? };
         let revision = response.headers.get(http::header::ETAG).and_then(|tag| tag.to_str().ok()?.trim_matches('"').parse().ok());
         revision.map(Revision).ok_or(ClientError::OutcomeUnknown)
     }

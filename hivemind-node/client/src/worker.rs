@@ -138,10 +138,19 @@ impl<'a> Worker<'a> {
 
     /// Keeps a record from timing out.
     async fn keep(&self, revision: Revision) -> Infallible {
+        let interval = self.ack_timeout / 4;
+        let revisions = [revision];
+        let mut pause = interval;
         loop {
-            sleep(self.ack_timeout / 4).await;
+            sleep(pause).await;
+            let extension = self.reader.extend(&revisions);
+            let result = match self.client.http() {
+                // A node that is paused or cut off must not use up the time.
+                Some(http) => http.or_next_node(self.ack_timeout / 5, extension).await,
+                None => extension.await,
+            };
             // At worst, the record is delivered again. The next fetch reports an error that lasts.
-            let _ = self.reader.extend(&[revision]).await;
+            pause = if result.is_err_and(|error| error.is_temporary()) { interval.min(RETRY_DELAY) } else { interval };
         }
     }
 

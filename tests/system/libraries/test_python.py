@@ -1,5 +1,8 @@
 """What only the Python package has."""
 
+import multiprocessing
+import threading
+
 import pytest
 from hivemind_client import Client, Denied, NotFound, Unreachable
 
@@ -46,3 +49,62 @@ def test_a_python_watcher_gets_the_differences_after_a_gap(site):
             ("gone", True, True),
             ("new", False, False),
         ]
+
+
+def test_forked_processes_get_their_own_answers(site):
+    with Client(site.endpoints) as client:
+
+        def read(key):
+            assert all(client.get(key).value == key.encode() for _ in range(60))
+
+        children = []
+        for key in ["fork/a", "fork/b"]:
+            client.put(key, key)
+            children.append(multiprocessing.get_context("fork").Process(target=read, args=[key], daemon=True))
+        for child in children:
+            child.start()
+        for child in children:
+            child.join(120)
+        assert [child.exitcode for child in children] == [0, 0]
+
+
+def test_a_record_is_not_done_if_its_work_has_not_run(site):
+    def generator(record):
+        yield record
+
+    site.tool("stream", "create", "lazy")
+    with Client(site.endpoints) as client:
+        client.append("lazy", "a", "1")
+        with pytest.raises(TypeError):
+            client.consume("lazy", "all", generator)
+
+        def stop(record):
+            raise SystemExit(record.value)
+
+        with pytest.raises(SystemExit, match="1"):
+            client.consume("lazy", "all", stop)
+
+
+def test_a_busy_table_with_a_short_history_can_be_listed(site):
+    site.tool("stream", "create", "busy", "--table", "--max-records", "1", "--versions", "0")
+    with Client(site.endpoints, table="busy") as client:
+        keys = [f"k/{number:04}" for number in range(1024)]
+        for start in range(0, len(keys), 64):
+            transaction = client.transaction()
+            for key in keys[start : start + 64]:
+                transaction.put(key, "")
+            transaction.commit()
+        done = threading.Event()
+
+        def write():
+            while not done.is_set():
+                client.put(keys[-1], "new")
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            for _ in range(5):
+                assert [record.subject for record in client.list("k/")] == keys
+        finally:
+            done.set()
+            writer.join()

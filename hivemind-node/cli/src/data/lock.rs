@@ -77,10 +77,13 @@ pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) 
         let _ = timeout(wait, wait_for_node(&client, printer)).await;
     }
     let holder = match &args.holder {
-        Some(holder) => holder.to_string(),
-        None => client.get::<Status>(&routes::status()).await?.name,
+        Some(holder) => Some(holder.to_string()),
+        None => name_of_node(&client).await?,
     };
-    let request = client.with_region(args.region.as_ref()).library()?.lock(args.name.as_str()).holder(&holder).ttl(args.ttl);
+    let mut request = client.with_region(args.region.as_ref()).library()?.lock(args.name.as_str()).ttl(args.ttl);
+    if let Some(holder) = holder {
+        request = request.holder(&holder);
+    }
     let lock = acquire(&request, deadline, printer).await?;
     let result = run(&lock, args).await;
     // Otherwise it ends after its lifetime.
@@ -88,13 +91,22 @@ pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) 
     result
 }
 
-/// Waits only if the first attempt finds another holder.
+/// `None` without the right `read`, which a lock does not need. The holder then has the name of this machine.
+async fn name_of_node(client: &ApiClient) -> Result<Option<String>, CliError> {
+    match client.get::<Status>(&routes::status()).await {
+        Err(CliError::Refused(_)) => Ok(None),
+        status => Ok(Some(status?.name)),
+    }
+}
+
+/// Without a deadline, it waits only if the first attempt finds another holder.
 async fn acquire(request: &LockRequest, deadline: Option<Time>, printer: &Printer) -> Result<Lock, ClientError> {
     let remaining = || deadline.map_or(Duration::MAX, |deadline| deadline.since(now()));
     match request.clone().wait(Duration::ZERO).await {
         Err(ClientError::LockHeld { name, holder, .. }) if !remaining().is_zero() => {
             printer.note(&format!("waiting for the lock {name}, which {} has", Printable(&holder)));
         }
+        Err(error) if error.is_temporary() && deadline.is_some() && !remaining().is_zero() => {}
         result => return result,
     }
     loop {

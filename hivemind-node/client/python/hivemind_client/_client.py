@@ -19,11 +19,11 @@ from ._records import Record, bytes_of, record_of
 from ._registration import Registration
 from ._transaction import Transaction
 from ._watch import Keys
-from ._worker import Worker
+from ._worker import NOT_PLAIN, Worker
 
 
 class Client:
-    """A client of one region. Threads can share it. All times are in seconds.
+    """A client of one region. Threads and forked processes can share it. All times are in seconds.
 
     `endpoints` are URLs of nodes, or the path of the daemon's socket. If one does not answer within `timeout`, the client uses the next.
     It repeats a change whose answer is lost, and that has its effect at most once. `ca_file` has what `hivemind ca` prints.
@@ -108,7 +108,10 @@ class Client:
         return hold(Contender(self._connection, self._region, name, holder or socket.gethostname(), ttl), wait)
 
     def register(self, service: str, instance: str, endpoint: str) -> Registration:
-        """Registers an instance of a service, with a URL or an address with a port. It disappears 15 s after this program has failed."""
+        """Registers an instance of a service, with a URL or an address with a port. It disappears 15 s after this program has failed.
+
+        An endpoint on `localhost` is registered only at the client's first node, which must run on this machine.
+        """
         return Registration(self._connection, service, instance, endpoint)
 
     def append(self, stream: str, subject: str, value: str | bytes) -> int:
@@ -125,7 +128,7 @@ class Client:
         1 s, then after twice as long, and so on up to a minute, until the consumer lists it as failed.
         """
         if inspect.iscoroutinefunction(work):
-            raise TypeError("work must be a plain function; an async one would not run, and its records would count as done")
+            raise TypeError(NOT_PLAIN)
         Worker(self._connection, self._region, stream, consumer).run(work)
 
 

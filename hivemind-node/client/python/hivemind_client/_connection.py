@@ -1,16 +1,19 @@
 """Chooses the node for each request, and repeats changes whose answer is lost."""
 
+import contextlib
+import copy
 import ipaddress
 import json
 import math
+import os
 import ssl
 import threading
 import time
 import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
-from urllib.parse import quote
+from typing import Self, TypeVar
+from urllib.parse import quote, urlsplit
 
 import httpx
 
@@ -37,6 +40,8 @@ def segment(text: str) -> str:
 
 def duration(seconds: float) -> str:
     """A duration in a query, which takes at most nine digits."""
+    if not math.isfinite(seconds):
+        raise Error(f"{seconds} is not a duration; pass a number of seconds", "bad-request")
     return f"{math.ceil(seconds * 1000)}ms" if seconds < 100_000 else f"{math.ceil(seconds)}s"
 
 
@@ -56,17 +61,32 @@ class Request:
 class _Node:
     def __init__(self, endpoint: str, credential: str | None, tls: ssl.SSLContext) -> None:
         self.name = endpoint
-        socket = endpoint if endpoint.startswith("/") else None
-        url = httpx.URL("http://localhost" if socket else endpoint)
+        self._socket = endpoint if endpoint.startswith("/") else None
+        url = httpx.URL("http://localhost" if self._socket else endpoint)
         if url.scheme not in ("http", "https") or not url.host:
             raise ValueError(f"{endpoint!r} is not an endpoint; write a URL such as https://eu1:6553, or the path of the daemon's socket")
         self.is_local = _is_loopback(url.host)
         if credential and url.scheme == "http" and not self.is_local:
             raise ValueError(f"{endpoint}: others could read the credential; use https, and set ca_file")
-        headers = {"Accept": "application/json"} | ({"Authorization": f"Bearer {credential}"} if credential else {})
-        transport = httpx.HTTPTransport(verify=tls, uds=socket, limits=httpx.Limits(max_connections=None, max_keepalive_connections=20))
+        self._url = url
+        self._tls = tls
+        self._headers = {"Accept": "application/json"} | ({"Authorization": f"Bearer {credential}"} if credential else {})
+        self._http = self._new_pool()
+        self._process = os.getpid()
+
+    def _new_pool(self) -> httpx.Client:
+        limits = httpx.Limits(max_connections=None, max_keepalive_connections=20)
+        transport = httpx.HTTPTransport(verify=self._tls, uds=self._socket, limits=limits)
         # A proxy of the environment must not get the credential.
-        self.http = httpx.Client(base_url=url, headers=headers, transport=transport, trust_env=False)
+        return httpx.Client(base_url=self._url, headers=self._headers, transport=transport, trust_env=False)
+
+    @property
+    def http(self) -> httpx.Client:
+        """The connections of this process. After a fork, it would read the answers of other processes from the inherited ones."""
+        if self._process != os.getpid():
+            self._http = self._new_pool()
+            self._process = os.getpid()
+        return self._http
 
     def send(self, request: Request, timeout: float) -> httpx.Response:
         is_json = not isinstance(request.body, bytes)
@@ -84,6 +104,8 @@ class _Node:
                 headers=request.headers | {"Content-Type": "application/json" if is_json else "application/octet-stream"},
                 timeout=httpx.Timeout(timeout + request.wait, connect=min(timeout, CONNECT_TIMEOUT)),
             )
+        except httpx.InvalidURL as error:
+            raise Error(f"a name or key is not valid: {error}", "bad-request") from error
         except (httpx.ConnectError, httpx.ConnectTimeout) as error:
             raise Unreachable(f"{self.name}: {error}", "unavailable") from error
         except httpx.RequestError as error:
@@ -109,6 +131,15 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
+def is_on_own_machine(endpoint: str) -> bool:
+    """Whether the registry takes an endpoint of an instance, such as `localhost:80`, to be on the machine of the node that gets it."""
+    try:
+        host = (urlsplit(endpoint if "://" in endpoint else f"//{endpoint}").hostname or "").rstrip(".")
+    except ValueError:
+        return False
+    return _is_loopback(host) or host.endswith(".localhost") or host in ("0.0.0.0", "::")
+
+
 class Connection:
     """The nodes of a client. Threads can share it."""
 
@@ -128,6 +159,21 @@ class Connection:
         self.closed.set()
         for node in self._nodes:
             node.http.close()
+
+    def first_only(self) -> Self:
+        """The same connection with only the first node. Closing the original also closes it."""
+        only = copy.copy(self)
+        only.has_others = False
+        only._nodes = self._nodes[:1]
+        only._preferred = self._nodes[0]
+        return only
+
+    def send_repeatable(self, request: Request) -> httpx.Response:
+        """Like `send`, for a change whose repetition does no harm. After a lost answer, it tries each other node once."""
+        for _ in self._nodes[1:]:
+            with contextlib.suppress(OutcomeUnknown):
+                return self.send(request)
+        return self.send(request)
 
     def send(self, request: Request) -> httpx.Response:
         """Sends a request to the first node that answers. A change is sent only once, unless it certainly did not arrive."""

@@ -62,7 +62,7 @@ class Contender:
         request = Request("DELETE", self._path(), {"region": self.region}, headers={"If-Match": str(token)}, timeout=min(WAIT, self.ttl))
         # Otherwise it ends after its lifetime.
         with contextlib.suppress(Error):
-            self.connection.send(request)
+            self.connection.send_repeatable(request)
 
 
 class Lock:

@@ -5,7 +5,7 @@ import logging
 import threading
 from typing import Self
 
-from ._connection import RETRY_DELAY, Connection, Request, duration, segment
+from ._connection import RETRY_DELAY, Connection, Request, duration, is_on_own_machine, segment
 from ._errors import Conflict, Error, NotFound
 
 #: The lifetime of the entry in seconds.
@@ -18,10 +18,11 @@ class Registration:
     def __init__(self, connection: Connection, service: str, instance: str, endpoint: str) -> None:
         #: Why the last renewal has failed. The thread continues to try.
         self.error: Error | None = None
-        self._connection = connection
+        # Another node would take the endpoint to be on its own machine.
+        self._connection = connection.first_only() if is_on_own_machine(endpoint) else connection
         body = {"name": instance, "endpoints": {"main": endpoint}}
         self._request = Request("PUT", f"/srv/{segment(service)}/{segment(instance)}", {"ttl": duration(TTL)}, body, timeout=TTL / 3)
-        self._revision = connection.change(self._request).headers["ETag"]
+        self._revision = self._connection.change(self._request).headers["ETag"]
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._keep, name=f"hivemind service {service}", daemon=True)
         self._thread.start()

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from ._connection import WAIT, Connection, Request, segment
+from ._errors import Conflict
 from ._records import Record, record_of
 
 PAGE = 1000
@@ -18,13 +19,20 @@ class Keys:
     prefix: str
 
     def read(self) -> tuple[list[Record], int]:
-        """All keys as they were at one revision, and that revision."""
+        """All keys, and the revision of the first page. Later pages are newer only if the table has dropped that revision meanwhile."""
         query: dict[str, str | int | None] = {"region": self.region, "table": self.table, "prefix": self.prefix, "limit": PAGE}
         page = self.connection.send(Request("GET", "/api/v1/kv", query)).json()
         revision = page["revision"]
+        wanted: int | None = revision
         found = page["records"]
         while "next" in page:
-            page = self.connection.send(Request("GET", "/api/v1/kv", query | {"after": page["next"], "revision": revision})).json()
+            try:
+                page = self.connection.send(Request("GET", "/api/v1/kv", query | {"after": page["next"], "revision": wanted})).json()
+            except Conflict:
+                if wanted is None:
+                    raise
+                wanted = None
+                continue
             found += page["records"]
         return [record_of(fields) for fields in found], revision
 
@@ -44,7 +52,8 @@ class Keys:
     def _until_gap(self, known: dict[str, int]) -> Iterator[Record]:
         """The differences from the known keys, and then each change."""
         records, position = self.connection.patiently(self.read)
-        for key in sorted(known.keys() - {record.subject for record in records}):
+        listed = {record.subject: record.revision for record in records}
+        for key in sorted(known.keys() - listed.keys()):
             yield Record(key, b"", position, deleted=True)
         yield from (record for record in records if known.get(record.subject) != record.revision)
 
@@ -55,5 +64,7 @@ class Keys:
             page = self.connection.patiently(functools.partial(self.connection.send, request)).json()
             if "gap" in page:
                 return
-            yield from (record_of(fields) for fields in page["records"] if fields["subject"].startswith(self.prefix))
+            for record in map(record_of, page["records"]):
+                if record.subject.startswith(self.prefix) and record.revision > listed.get(record.subject, 0):
+                    yield record
             position = page["next"]

@@ -2,17 +2,20 @@
 
 import contextlib
 import functools
+import inspect
 import logging
 import threading
 import uuid
 from collections.abc import Callable
+from dataclasses import replace
 from typing import NoReturn
 
-from ._connection import WAIT, Connection, Request, segment
+from ._connection import RETRY_DELAY, WAIT, Connection, Request, segment
 from ._errors import Error, NotFound
 from ._records import Record, record_of
 
 MAX_RETRY_SECONDS = 60
+NOT_PLAIN = "work must be a plain function that has done its work when it returns; async functions and generators have not"
 
 
 class Worker:
@@ -53,7 +56,9 @@ class Worker:
     def _next(self) -> Record:
         has_gap = False
         while True:
-            fetched = self._connection.patiently(functools.partial(self._connection.send, self._post("fetch", self._settled, WAIT))).json()
+            # A record in a lost answer would use up an attempt, and delay its subject until the timeout.
+            fetch = functools.partial(self._connection.change, self._post("fetch", self._settled, WAIT))
+            fetched = self._connection.patiently(fetch).json()
             self._settled = {}
             has_gap |= fetched["gap"]
             if fetched["records"]:
@@ -64,16 +69,26 @@ class Worker:
         # That stays if the program ends, for example with Ctrl-C.
         self._settled = {"returned": [record.revision]}
         try:
-            work(record)
-            self._settled = {"done": [record.revision]}
+            result = work(record)
         except Exception:
             logging.getLogger("hivemind").exception("record %d (%s) failed in attempt %d", record.revision, record.subject, record.attempt)
             self._settled = {"failed": [record.revision], "retry_after_s": min(MAX_RETRY_SECONDS, 2 ** (record.attempt - 1))}
+        else:
+            if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+                raise TypeError(NOT_PLAIN)
+            self._settled = {"done": [record.revision]}
         self._current = None
 
     def _keep(self, ack_timeout: float) -> None:
-        while not self._stopped.wait(ack_timeout / 4):
+        # A node that is paused or cut off must not use up the time.
+        timeout = ack_timeout / 5 if self._connection.has_others else None
+        pause = ack_timeout / 4
+        while not self._stopped.wait(pause):
+            pause = ack_timeout / 4
             if revision := self._current:
-                # At worst, the record is delivered again. The next fetch reports an error that lasts.
-                with contextlib.suppress(Error):
-                    self._connection.send(self._post("extend", {"revisions": [revision]}))
+                try:
+                    self._connection.send(replace(self._post("extend", {"revisions": [revision]}), timeout=timeout))
+                except Error as error:
+                    # At worst, the record is delivered again. The next fetch reports an error that lasts.
+                    if error.is_temporary:
+                        pause = min(pause, RETRY_DELAY)
