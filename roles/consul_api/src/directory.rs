@@ -17,6 +17,9 @@ pub(crate) const HOST_CHECK: &str = "serfHealth";
 /// The check that a drained host has.
 pub(crate) const DRAIN_CHECK: &str = "_node_maintenance";
 
+/// The start of the check that a drained instance has. Its id follows.
+pub(crate) const SERVICE_DRAIN_CHECK: &str = "_service_maintenance:";
+
 /// The kind of the checks that stand for drains.
 pub(crate) const MAINTENANCE_KIND: &str = "maintenance";
 
@@ -123,7 +126,7 @@ impl Host {
             self.checks.insert(check_id, CheckState { instance: id.clone(), ..check });
         }
         if let Some(reason) = &entry.drain {
-            self.checks.insert(format!("_service_maintenance:{id}"), maintenance("Service Maintenance Mode", &id, reason));
+            self.checks.insert(format!("{SERVICE_DRAIN_CHECK}{id}"), maintenance("Service Maintenance Mode", &id, reason));
         }
         self.instances.insert(id, Arc::new(entry));
     }

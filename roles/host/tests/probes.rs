@@ -103,8 +103,10 @@ async fn answer_grpc(stream: impl AsyncRead + AsyncWrite + Unpin) {
             while let Some(data) = body.data().await {
                 message.extend_from_slice(&data.unwrap());
             }
+            let kind = if message.ends_with(b"page") { "text/html" } else { "application/grpc+proto" };
+            let response = Response::builder().header("content-type", kind);
             let (answer, code): (&[u8], _) = match &message[7..] {
-                b"" | b"shop.Cart" => (&[0, 0, 0, 0, 2, 8, 1], Some(0)),
+                b"" | b"shop.Cart" | b"page" => (&[0, 0, 0, 0, 2, 8, 1], Some(0)),
                 b"newer" => (&[0, 0, 0, 0, 5, 18, 1, 8, 8, 1], Some(0)),
                 b"named" if head.uri.host() == Some("shop.example") && head.headers["x-token"] == "t" => (&[0, 0, 0, 0, 2, 8, 1], Some(0)),
                 b"stopped" => (&[0, 0, 0, 0, 2, 8, 2], Some(0)),
@@ -113,9 +115,9 @@ async fn answer_grpc(stream: impl AsyncRead + AsyncWrite + Unpin) {
                 b"empty" => (&[], Some(0)),
                 b"aborted" => (&[0, 0, 0, 0, 2, 8, 1], Some(10)),
                 b"unfinished" => (&[0, 0, 0, 0, 2, 8, 1], None),
-                _ => return drop(respond.send_response(Response::builder().header("grpc-status", 5).body(()).unwrap(), true)),
+                _ => return drop(respond.send_response(response.header("grpc-status", 5).body(()).unwrap(), true)),
             };
-            let mut stream = respond.send_response(Response::new(()), false).unwrap();
+            let mut stream = respond.send_response(response.body(()).unwrap(), false).unwrap();
             stream.send_data(Bytes::from_static(answer), code.is_none()).unwrap();
             if let Some(code) = code {
                 stream.send_trailers(HeaderMap::from_iter([("grpc-status".parse().unwrap(), i32::into(code))])).unwrap();
@@ -136,6 +138,7 @@ async fn a_grpc_check_passes_only_while_its_service_is_serving() {
         ("/unknown", "UNKNOWN"),
         ("/missing", "NOT_FOUND"),
         ("/aborted", "status 10"),
+        ("/page", "not that of a gRPC health check"),
         ("/cut", "not that of a gRPC health check"),
         ("/empty", "not that of a gRPC health check"),
         ("/unfinished", "not that of a gRPC health check"),

@@ -131,3 +131,15 @@ def test_without_a_quorum_stale_reads_and_checks_go_on():
         assert voter.get("kv/held?stale&raw") == 1
         others[0].program.start()
         assert until(lambda: host.get("kv/held"))[0]["Session"] == session
+
+
+def test_an_outside_node_does_not_stay_under_its_old_name(cluster):
+    node = cluster.nodes[0]
+    registration = {"ID": "40e4a748-2192-161a-0510-9bf59fe950b5", "Address": "192.0.2.5", "Service": {"Service": "renamed", "Port": 5}}
+    node.put("catalog/register", registration | {"Node": "old"})
+    until(lambda: node.get("catalog/service/renamed"))
+    assert node.send("PUT", "catalog/register", registration | {"Node": "new"}).status == 400
+    node.put("catalog/deregister", {"Node": "old"})
+    until(lambda: node.put("catalog/register", registration | {"Node": "new"}))
+    until(lambda: [instance["Node"] for instance in node.get("catalog/service/renamed")] == ["new"])
+    node.put("catalog/deregister", {"Node": "new"})

@@ -310,6 +310,9 @@ def test_the_names_and_the_health_of_a_host(cluster, host, consul):
         ("check/warn/disk", b"", 429),
         ("check/deregister/disk", b"", 200),
         ("service/maintenance/named?enable=true", b"", 503),
+        ("check/deregister/_service_maintenance:named", b"", 200),
+        ("maintenance?enable=true", b"", 503),
+        ("check/deregister/_node_maintenance", b"", 200),
     ]:
         for node in nodes:
             node.put(f"agent/{path}", body)

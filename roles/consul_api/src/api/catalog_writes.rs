@@ -186,9 +186,19 @@ pub(super) async fn register(request: &Request<'_>) -> Reply {
              another name"
         )));
     }
+    if let Some(other) = other_node_with_id(&request.directory.borrow(), &name, &fields.get::<String>("ID")?) {
+        return Err(Refusal::bad(format!("the node {other:?} has this ID; to rename it, first deregister it")));
+    }
     let service: Fields = fields.get("Service")?;
     let id = service.text("ID")?.or(service.text("Service")?);
     change(request, &name, id.as_deref(), |state| state.register(&name, &fields)).await
+}
+
+/// Consul would rename that node. If this registered a second one, the old address would stay in the answers.
+fn other_node_with_id(directory: &Directory, name: &str, id: &str) -> Option<String> {
+    let mut nodes = directory.hosts.values().filter_map(|host| host.outside_node.as_ref());
+    let other = nodes.find(|node| !id.is_empty() && node.id.eq_ignore_ascii_case(id) && node.name.to_lowercase() != name.to_lowercase())?;
+    Some(other.name.clone())
 }
 
 pub(super) async fn deregister(request: &Request<'_>) -> Reply {

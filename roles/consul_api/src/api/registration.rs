@@ -19,7 +19,7 @@ use super::fields::{Fields, decode};
 use super::objects::status_name;
 use super::reply::{Refusal, Reply};
 use super::request::{PATIENCE, Request};
-use crate::directory::{DRAIN_CHECK, Host};
+use crate::directory::{DRAIN_CHECK, Host, SERVICE_DRAIN_CHECK};
 
 /// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply for an unknown id.
 async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) -> Reply {
@@ -193,6 +193,17 @@ pub(super) async fn remove(request: &Request<'_>, removal: Change) -> Reply {
     change(request, vec![removal], Ok(Response::default())).await
 }
 
+/// Maintenance is a check in Consul, so its removal ends that.
+pub(super) async fn remove_check(request: &Request<'_>, id: &str) -> Reply {
+    if id == DRAIN_CHECK {
+        return set_host_drain(request, None).await;
+    }
+    match id.strip_prefix(SERVICE_DRAIN_CHECK) {
+        Some(instance) => remove(request, Change::Drain(Target::Id(instance.to_owned()), None)).await,
+        None => remove(request, Change::RemoveCheck(id.to_owned())).await,
+    }
+}
+
 pub(super) async fn set_status(request: &Request<'_>, id: &str, status: HealthStatus) -> Reply {
     let output = request.text("note").unwrap_or_default().to_owned();
     report(request, id, Health { status, output }).await
@@ -221,10 +232,15 @@ pub(super) async fn drain_service(request: &Request<'_>, id: &str) -> Reply {
 }
 
 pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
+    set_host_drain(request, reason(request)?).await
+}
+
+/// Without a reason, the drain ends.
+async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply {
     if request.registration_grants()?.is_some_and(|grants| !grants.allow_registration("*")) {
         return Err(Refusal::denied("this needs a credential with the grant `register *`, or with the right admin"));
     }
-    let (view, reason) = (request.view()?, reason(request)?);
+    let view = request.view()?;
     let (own, is_drained) = (view.member(view.node).ok_or_else(Refusal::no_leader)?, reason.is_some());
     let reason =
         reason.and_then(|text| Label::new(&text.replace(char::is_control, " ").chars().take(Label::MAX_LEN).collect::<String>()).ok());

@@ -129,9 +129,7 @@ const ROUTES: &[Route] = &[
     }),
     put("/v1/agent/service/maintenance/{*instance}", MAINTENANCE, |_, request, id| Box::pin(registration::drain_service(request, id))),
     put("/v1/agent/check/register", &[], |_, request, _| Box::pin(registration::add_check(request))).with_body(Body::Json(&input::CHECK)),
-    put("/v1/agent/check/deregister/{*check}", &[], |_, request, id| {
-        Box::pin(registration::remove(request, Change::RemoveCheck(id.to_owned())))
-    }),
+    put("/v1/agent/check/deregister/{*check}", &[], |_, request, id| Box::pin(registration::remove_check(request, id))),
     put("/v1/agent/check/pass/{*check}", &["note"], |_, request, id| {
         Box::pin(registration::set_status(request, id, HealthStatus::Passing))
     }),

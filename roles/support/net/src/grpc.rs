@@ -12,6 +12,8 @@ use tokio::task::JoinSet;
 
 use crate::http::HttpSender;
 
+/// The media type of calls and answers. A suffix such as `+proto` may follow it.
+const GRPC_TYPE: &str = "application/grpc";
 /// The maximum size of an answer, in bytes. A valid one has 7.
 const MAX_ANSWER: usize = 4 << 10;
 /// The maximum size of its headers, in bytes.
@@ -74,7 +76,7 @@ impl HealthCall {
         let authority = host.as_ref().map_or(Ok(address), |host| host.to_str()).map_err(|_| HealthError::InvalidAuthority)?;
         let scheme = if is_tls { "https" } else { "http" };
         let request = Request::post(format!("{scheme}://{authority}/grpc.health.v1.Health/Check"));
-        let request = request.header(CONTENT_TYPE, "application/grpc").header(TE, "trailers").header(USER_AGENT, "hivemind");
+        let request = request.header(CONTENT_TYPE, GRPC_TYPE).header(TE, "trailers").header(USER_AGENT, "hivemind");
         let mut request = request.body(()).map_err(|_| HealthError::InvalidAuthority)?;
         request.headers_mut().extend(metadata);
         Ok(HealthCall { request, message: encode_request(service) })
@@ -101,6 +103,9 @@ impl HealthCall {
         let (head, mut body) = response.await?.into_parts();
         if head.status != StatusCode::OK {
             return Err(HealthError::HttpStatus(head.status));
+        }
+        if !head.headers.get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(GRPC_TYPE.as_bytes())) {
+            return Err(HealthError::Malformed);
         }
         let mut answer = Vec::new();
         while let Some(data) = body.data().await.transpose()? {

@@ -118,6 +118,8 @@ impl Template {
         environment.add_filter("string", |state: &State, value: &Value| filters::string(state, &spelled_as_json(value)?));
         environment.add_filter("join", join);
         environment.add_filter("bool", text_filters::boolean);
+        environment.add_filter("int", text_filters::int);
+        environment.add_filter("float", text_filters::float);
         environment.add_filter("fromjson", text_filters::from_json);
         environment.set_fuel(Some(FUEL));
         environment.add_template_owned(name.to_owned(), text.clone()).map_err(|error| TemplateError::new(name, &text, &error))?;

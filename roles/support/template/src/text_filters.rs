@@ -1,13 +1,13 @@
 //! Filters that parse a text, such as the value of a key.
 
 use hivemind_types::text_file::trimmed;
-use minijinja::value::{Serde, Value};
+use minijinja::value::{Kwargs, Serde, Value};
 use minijinja::{Error, ErrorKind, State, filters};
 
 const TRUE: [&str; 6] = ["true", "yes", "on", "1", "t", "y"];
 const FALSE: [&str; 7] = ["false", "no", "off", "0", "f", "n", ""];
 
-/// The filter `bool`. That of minijinja takes each text that is not empty as true, also `false`.
+/// The filter `bool`. The built-in one takes each text that is not empty as true, also `false`.
 pub(crate) fn boolean(state: &State, value: &Value) -> Result<bool, Error> {
     let Some(text) = value.as_str() else { return filters::bool(state, value) };
     match trimmed(text).to_ascii_lowercase().as_str() {
@@ -16,6 +16,20 @@ pub(crate) fn boolean(state: &State, value: &Value) -> Result<bool, Error> {
         // The text may be a secret, so the error does not repeat it.
         _ => Err(Error::new(ErrorKind::InvalidOperation, "the filter bool needs true, false, yes, no, on, off, 1 or 0")),
     }
+}
+
+/// The filter `int`. The built-in one refuses a line break at the end, which `echo` writes.
+pub(crate) fn int(state: &State, value: &Value, default: Option<Value>, base: Option<u32>, options: Kwargs) -> Result<Value, Error> {
+    filters::int(state, &without_spaces(value), default, base, options)
+}
+
+/// The filter `float`, for the same reason.
+pub(crate) fn float(state: &State, value: &Value, default: Option<Value>, options: Kwargs) -> Result<Value, Error> {
+    filters::float(state, &without_spaces(value), default, options)
+}
+
+fn without_spaces(value: &Value) -> Value {
+    value.as_str().map_or_else(|| value.clone(), |text| Value::from(trimmed(text)))
 }
 
 /// The filter `fromjson`. Other values than texts stay as they are, so that the default of a key can be a list or a map.
