@@ -84,8 +84,8 @@ pub enum ClientError {
     Rejected(Box<ApiErrorBody>),
     /// The queue of the host has no room for the events. None of them was queued.
     #[error(
-        "the queue of this host is full: with these events, those for the region would take more than {}; nothing was queued. Wait for the \
-         link, look for refused events with `hivemind queue show`, or raise `max_queue_size`",
+        "the queue of this host is full: with these events, those for the region would take more than {}; wait for the link, look for \
+         refused events with `hivemind queue show`, or raise `max_queue_size`; nothing was changed",
         hivemind_types::size_text::format(*limit)
     )]
     QueueFull {

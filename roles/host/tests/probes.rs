@@ -45,7 +45,8 @@ async fn answer_http(stream: TcpStream) {
     let mut body = vec![0; headers.get("content-length").map_or(0, |length| length.parse().unwrap())];
     stream.read_exact(&mut body).await.unwrap();
     let mut words = head.split(' ');
-    let (method, target) = (words.next().unwrap(), &words.next().unwrap()[1..]);
+    let method = words.next().unwrap();
+    let target = &words.next().unwrap()[1..];
     let answer = match target.split_once('/') {
         Some((status, url)) if url.starts_with("http:") => format!("{status} X\r\nlocation: {url}\r\n\r\n"),
         Some((status, path)) => format!("{status} X\r\nlocation: /{path}\r\n\r\n"),
@@ -63,7 +64,8 @@ async fn a_check_that_follows_redirects_judges_the_last_answer() {
     let server = serve(answer_http).await;
     let follow = async |path: &str| first_result(&format!("check = \"http://{server}/{path}\"\ncheck_follow_redirects = true")).await;
     assert_eq!(first_result(&format!("check = \"http://{server}/301/503\"")).await.status, HealthStatus::Passing, "the default");
-    let (nine, ten) = ("302/".repeat(9) + "200", "302/".repeat(10) + "200");
+    let nine = "302/".repeat(9) + "200";
+    let ten = "302/".repeat(10) + "200";
     for path in ["204", "301/308/200", &nine] {
         assert_eq!(follow(path).await.status, HealthStatus::Passing, "{path}");
     }
@@ -77,7 +79,8 @@ async fn a_check_that_follows_redirects_judges_the_last_answer() {
 
 #[tokio::test]
 async fn a_redirect_keeps_the_headers_only_for_the_same_server_and_the_body_only_with_307_or_308() {
-    let (server, other) = (serve(answer_http).await, serve(answer_http).await);
+    let server = serve(answer_http).await;
+    let other = serve(answer_http).await;
     let options =
         "check_follow_redirects = true\ncheck_method = \"POST\"\ncheck_request_body = \"{}\"\ncheck_headers = { X-Token = \"t\" }";
     for (path, request) in [

@@ -55,6 +55,7 @@ fn a_site_and_a_ship_serve_their_own_hosts_while_their_links_are_cut() {
     lite.type_and_expect("isolate bergen aurora", "isolated bergen, aurora");
     wait_for(&mut lite, "members --site bergen", "cut off");
     wait_for(&mut lite, "history web2", "is cut off from the voters");
+    wait_for(&mut lite, "hivemind leave web2 2>&1", "may have queued events");
     for (dns, own) in [(oslo, "127.0.1.1"), (bergen, "127.0.1.2"), (aurora, "127.0.1.3")] {
         resolve_until(dns, "web.service.hive A", &[own]);
     }

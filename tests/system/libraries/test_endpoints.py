@@ -85,12 +85,12 @@ def test_a_record_in_a_lost_answer_uses_up_no_attempt(site, relay, client):
 def test_a_worker_keeps_its_record_through_another_node(site, relay, client):
     stream = f"kept-{client.name}"
     site.tool("stream", "create", stream)
-    site.tool("consumer", "create", stream, "work", "--ack-timeout", "10s")
+    site.tool("consumer", "create", stream, "all", "--ack-timeout", "10s")
     client("append", stream, "a", b"1")
     relay.hangs = lambda path: "/extend" in path
-    client.begin("consume", stream, "work").next()
+    client.begin("consume", stream, "all").next()
     # That is longer than the timeout.
-    rival = send(site.nodes[2].http_port, "POST", f"/api/v1/streams/{stream}/consumers/work/fetch?wait=13s", {}, JSON)
+    rival = send(site.nodes[2].http_port, "POST", f"/api/v1/streams/{stream}/consumers/all/fetch?wait=13s", {}, JSON)
     assert rival.json()["records"] == []
 
 

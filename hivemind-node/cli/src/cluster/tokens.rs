@@ -150,6 +150,9 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
     } else if let Some(command) = join_command {
         printer.note(&format!("on the new host: {command}"));
         printer.note("it joins with its host name; for another name, add --name NAME");
+        if args.site.is_some() && !args.voter {
+            printer.note("on a ship, add --behind-nat");
+        }
     }
     warnings.iter().for_each(|warning| printer.note(warning));
     Ok(())

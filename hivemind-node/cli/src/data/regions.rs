@@ -161,6 +161,9 @@ fn note_missing_hosts(region: &Region, printer: &Printer) {
             "{first}{present} of {} hosts take part. On another one, set `regions = [\"{name}\"]` in node.toml, and restart it",
             region.size
         ));
+        if !region.ready {
+            printer.note("if it will never have so many hosts, delete the region, and create it again with --voters 1");
+        }
     }
 }
 

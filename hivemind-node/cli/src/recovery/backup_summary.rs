@@ -118,7 +118,7 @@ pub(super) fn report_regions_on_ships(backup: &Backup, state: &ClusterState, pri
     let names: Vec<String> = on_ships.map(|region| region.name.to_string()).collect();
     if !names.is_empty() {
         printer.note(&format!(
-            "the backup lacks the regions {}, which are behind NAT. Save their keys on a host of their site, with \
+            "the backup lacks the regions {}, whose voters are behind NAT. Save their keys on a host of their site, with \
              `hivemind kv export --region NAME`; docs/reference/backups.md also covers their streams",
             names.join(", ")
         ));

@@ -142,16 +142,18 @@ fn in_batches(keys: Vec<ImportedKey>) -> Vec<Vec<ImportedKey>> {
 
 impl Table {
     /// The route that lists keys with their flags. Without the feature `sessions`, keys have none.
-    pub(super) async fn keys_with_flags(&self) -> Route {
+    ///
+    /// It fails if no voter answers, because the copy of a host has no flags.
+    pub(super) async fn keys_with_flags(&self) -> Result<Route, CliError> {
         match self.client.get::<KeyEntries>(&routes::entries(&self.name).with("prefix", '/')).await {
-            Err(CliError::Refused(_)) => routes::keys(&self.name),
-            _ => routes::entries(&self.name),
+            Err(CliError::Refused(_)) => Ok(routes::keys(&self.name)),
+            answer => answer.map(|_| routes::entries(&self.name)),
         }
     }
 
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
-        let resource = self.keys_with_flags().await;
+        let resource = self.keys_with_flags().await?;
         let prefix = self.checked_prefix(prefix).await?;
         // The marks are outside most prefixes, but belong to their keys.
         let protected = self.protected_paths(&prefix).await?;

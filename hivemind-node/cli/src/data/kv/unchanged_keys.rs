@@ -69,7 +69,7 @@ impl Table {
         let mut present = BTreeMap::new();
         let (Some(first), Some(last)) = (wanted.keys().next(), wanted.keys().next_back()) else { return Ok(present) };
         let prefix: String = first.chars().zip(last.chars()).take_while(|(one, other)| one == other).map(|(same, _)| same).collect();
-        let all = self.keys_with_flags().await.with("prefix", prefix);
+        let all = self.keys_with_flags().await?.with("prefix", prefix);
         let mut after = None;
         loop {
             let page: KeyEntries = match self.client.get_current_records(&all.clone().with_optional("after", after)).await {

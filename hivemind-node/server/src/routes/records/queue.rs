@@ -82,6 +82,14 @@ fn event_count(report: &QueueReport) -> u64 {
 pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, member: &MemberInfo) -> Result<(), ApiError> {
     let node = &request.app.handle;
     let name = &member.name;
+    // A host queues events above all while it cannot report them.
+    if member.node != view.node && view.cluster_state.may_run_in_its_site(member.node) {
+        let detail = format!(
+            "`{name}` is cut off, and may have queued events that would be lost; nothing was changed. Wait for its link. To give them \
+             up, run on a voter: hivemind member delete {name}"
+        );
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
     let client = node.region(RegionName::GLOBAL);
     let count = if member.node == view.node {
         EventQueue::of(node).flush().await
