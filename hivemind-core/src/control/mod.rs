@@ -169,7 +169,7 @@ impl ControlPlane {
     /// Entries that were not committed may end the membership of this node. Then it keeps only the committed ones.
     fn recoverable_state(&self, ctx: &Context<'_>) -> Option<ReplicatedState> {
         let is_member = |state: &ReplicatedState| state.cluster_state.is_member(self.group.node());
-        self.group.state_after_log(ctx.keys).filter(is_member).or_else(|| self.group.state().cloned().filter(is_member))
+        self.group.log_tail().final_state(ctx.keys).filter(is_member).or_else(|| self.group.state().cloned().filter(is_member))
     }
 
     /// Whether this node hears a leader or a majority of the voters.

@@ -50,7 +50,7 @@ fn hold_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<
     if !matches!(command, ControlOperation::HoldFeature { .. } | ControlOperation::EnableFeature { .. }) {
         return None;
     }
-    let state = &group.state_after_log(ctx.keys)?.cluster_state;
+    let state = &group.log_tail().final_state(ctx.keys)?.cluster_state;
     // A new member withdraws its site at once if the feature is off. It gets the right neighborhood only when it declares the site again.
     let enables_sites =
         matches!(command, ControlOperation::EnableFeature { feature } if feature.as_str() == SITES) && !state.has_feature(SITES);

@@ -85,7 +85,7 @@ impl RegionCopies {
                 self.restart_group(group, logs.remove(&group), control, host);
             }
         }
-        logs.retain(|group, _| group.is_created_region() && !host.groups.is_started(*group) && !self.is_log_given_up(*group));
+        logs.retain(|group, _| group.is_created_region() && !host.groups.overview().is_started(*group) && !self.is_log_given_up(*group));
         self.recovered_logs.retain(|group, _| !group.is_created_region());
         self.recovered_logs.append(&mut logs);
         self.update_regions(host);
@@ -122,6 +122,6 @@ impl RegionCopies {
                 return;
             }
         }
-        host.groups.start_region(group, (node, has_taken_part), RegionPart { founders: None, log }, host.raft_seed, &mut host.ctx);
+        host.groups.regions_mut().start(group, (node, has_taken_part), RegionPart { founders: None, log }, host.raft_seed, &mut host.ctx);
     }
 }

@@ -199,7 +199,7 @@ impl RegionCopies {
             return;
         }
         // The snapshot that names them may return, or a newer version may read it.
-        let is_all_known = self.set_aside.unreadable.is_empty() && !groups.has_failed();
+        let is_all_known = self.set_aside.unreadable.is_empty() && !groups.failures().has_failed();
         if is_all_known && found.unnamed_until.is_some_and(|until| now >= until) {
             found.unnamed.clear();
         }

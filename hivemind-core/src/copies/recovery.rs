@@ -40,9 +40,9 @@ impl RegionCopies {
         if let Some(log) = self.recovered_logs.get(&group) {
             return LogEnd::of(log, snapshot_time).map(replica);
         }
-        let RegionCopy { end, has_leader } = host.groups.region_copy(group, host.keys, host.settings, host.now)?;
-        let revision = host.groups.data::<Region>(group)?.revision().0;
-        let voters = host.groups.statuses().find(|status| status.group == group)?.voters;
+        let RegionCopy { end, has_leader } = host.groups.contents().region_copy(group, host.keys, host.settings, host.now)?;
+        let revision = host.groups.contents().data::<Region>(group)?.revision().0;
+        let voters = host.groups.overview().statuses().find(|status| status.group == group)?.voters;
         Some(CopyInfo { revision: Some(revision), has_leader, voters, ..replica(end) })
     }
 
@@ -55,7 +55,7 @@ impl RegionCopies {
         let replicas = has_global.then_some(GLOBAL).into_iter().chain(host.own_groups()).filter_map(|group| self.replica_copy(group, host));
         let replicas = replicas.map(|copy| CopyInfo { is_in_use: !unlisted.contains(&copy.group), ..copy });
         let copies = replicas.chain(self.set_aside.copies.iter().map(|copy| copy.label.info())).collect();
-        HostCopies { host: host.own.profile.name.clone(), node, copies, stopped: host.groups.stopped() }
+        HostCopies { host: host.own.profile.name.clone(), node, copies, stopped: host.groups.failures().stopped() }
     }
 
     /// Chooses the copy of this node with which a region continues, and returns the operation to propose.

@@ -54,7 +54,7 @@ impl RegionCopies {
     /// The groups whose log is lost, and whether each has a leader without this node.
     fn lost_groups(&self, host: &HostView<'_>) -> Vec<(GroupId, bool)> {
         let control = self.has_lost_control_log(host).then_some((GroupId::CONTROL, host.hears_other_voter));
-        control.into_iter().chain(host.groups.lost(host.settings.control.voter_degraded_after, host.now)).collect()
+        control.into_iter().chain(host.groups.failures().lost(host.settings.control.voter_degraded_after, host.now)).collect()
     }
 
     /// All votes of this node. Empty if it has lost no log.
@@ -133,12 +133,12 @@ impl RegionCopies {
             true => Duration::MAX,
             false => host.settings.control.replace_after,
         };
-        !host.groups.has_vote(host.node, max_silence, host.now)
+        !host.groups.overview().has_vote(host.node, max_silence, host.now)
     }
 
     /// Which copies are lost, and what the repair waits for.
     pub(crate) fn lost_copy_problem(&self, host: &HostView<'_>) -> Option<String> {
-        let names: Vec<String> = host.groups.lost_names().collect();
+        let names: Vec<String> = host.groups.failures().lost_names().collect();
         let control = self.has_lost_control_log(host).then(|| "the control plane".to_owned());
         let lost = control.into_iter().chain(names).reduce(|all, next| format!("{all} and {next}"))?;
         let votes = host.own.cluster_state.map(|state| self.votes(state, host)).unwrap_or_default();

@@ -59,12 +59,12 @@ impl RegionCopies {
         let Some(state) = host.own.cluster_state else { return };
         let regions = state.regions();
         let others: BTreeSet<GroupId> =
-            host.groups.regions().chain(host.view().own_groups()).filter(|group| !regions.contains_key(group)).collect();
+            host.groups.overview().regions().chain(host.view().own_groups()).filter(|group| !regions.contains_key(group)).collect();
         for (&group, region) in regions {
-            host.groups.update_region(group, || Region::created(group, region), &region.voters, &region.leaving);
+            host.groups.regions_mut().update(group, || Region::created(group, region), &region.voters, &region.leaving);
             // If a new voter has left the cluster, the former ones stay until the control plane chooses again.
             let is_short = self.replicas.chosen.get(&group).is_some_and(|chosen| region.voters.len() < *chosen);
-            host.groups.keep_spare_voters(group, if is_short { region.leaving.clone() } else { BTreeSet::new() });
+            host.groups.regions_mut().keep_spare_voters(group, if is_short { region.leaving.clone() } else { BTreeSet::new() });
         }
         if host.own.phase != Phase::Member {
             return;
@@ -82,7 +82,7 @@ impl RegionCopies {
     /// Whether the node has data of a group in a replica, or in a log with which it can start one.
     pub(super) fn has_replica_data(&self, group: GroupId, host: &HostView<'_>) -> bool {
         let is_on_disk = self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some()) && host.has_taken_part(group);
-        is_on_disk || host.groups.runs(group).is_some()
+        is_on_disk || host.groups.overview().runs(group).is_some()
     }
 
     /// Notes the names of the regions in which this node takes part. A later cluster state may not have them.
@@ -123,11 +123,11 @@ impl RegionCopies {
 
     fn update_replica(&mut self, group: GroupId, region: &RegionInfo, host: &mut HostAccess<'_>) {
         let node = host.ctx.node;
-        if self.replicas.writing.contains(&group) || host.groups.awaits_log(group) {
+        if self.replicas.writing.contains(&group) || host.groups.failures().awaits_log(group) {
             return;
         }
         if !region.has_member(node) {
-            if self.replicas.listed.remove(&group) || host.groups.is_removed(group) {
+            if self.replicas.listed.remove(&group) || host.groups.overview().is_removed(group) {
                 return self.retire_replica(group, host);
             }
             return self.start_from_log(group, host);
@@ -138,7 +138,9 @@ impl RegionCopies {
         }
         // The cluster state is behind if this node runs a later group of the region.
         let is_later = |later: GroupId| later > group && self.set_aside.labels.get(&later).is_some_and(|label| label.name == region.name);
-        if host.groups.is_started(group) || host.view().own_groups().any(|own| is_later(own) && self.has_replica_data(own, &host.view())) {
+        if host.groups.overview().is_started(group)
+            || host.view().own_groups().any(|own| is_later(own) && self.has_replica_data(own, &host.view()))
+        {
             return;
         }
         let was_voter = host.view().has_taken_part(group);
@@ -148,14 +150,14 @@ impl RegionCopies {
             return self.continue_region(group, &region.name, host);
         }
         let part = RegionPart { founders, log: self.recovered_logs.remove(&group) };
-        host.groups.start_region(group, (node, was_voter), part, host.raft_seed, &mut host.ctx);
+        host.groups.regions_mut().start(group, (node, was_voter), part, host.raft_seed, &mut host.ctx);
     }
 
     /// Starts the replica of a group of which the cluster state does not list this node as a member, if the node has its data.
     fn start_from_log(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
-        if !host.groups.is_started(group) && self.has_replica_data(group, &host.view()) {
+        if !host.groups.overview().is_started(group) && self.has_replica_data(group, &host.view()) {
             let part = RegionPart { founders: None, log: self.recovered_logs.remove(&group) };
-            host.groups.start_region(group, (host.ctx.node, true), part, host.raft_seed, &mut host.ctx);
+            host.groups.regions_mut().start(group, (host.ctx.node, true), part, host.raft_seed, &mut host.ctx);
         }
     }
 
@@ -173,11 +175,11 @@ impl RegionCopies {
             self.forget_deleted_group(group, host);
         } else if is_replaced || may_be_deleted || !self.has_replica_data(group, &host.view()) {
             self.end_group(group, host);
-        } else if host.groups.is_removed(group) {
+        } else if host.groups.overview().is_removed(group) {
             self.retire_replica(group, host);
         } else {
             let none = BTreeSet::new();
-            host.groups.update_region(group, || Region::group(group, name.as_ref().map_or("", RegionName::as_str)), &none, &none);
+            host.groups.regions_mut().update(group, || Region::group(group, name.as_ref().map_or("", RegionName::as_str)), &none, &none);
             self.start_from_log(group, host);
         }
     }
@@ -204,7 +206,7 @@ impl RegionCopies {
 
     /// Stops a group and all requests to it. Its log stays on disk.
     pub(super) fn remove_group(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
-        host.groups.remove_region(group, &mut host.ctx);
+        host.groups.regions_mut().remove(group, &mut host.ctx);
         self.replicas.listed.remove(&group);
         self.recovered_logs.remove(&group);
     }
@@ -250,9 +252,9 @@ impl RegionCopies {
         let is_due = |group: &GroupId, voters: &BTreeSet<NodeId>| {
             state.regions().get(group).is_some_and(|region| !region.is_settled() && region.voters == *voters)
         };
-        let settled = host.groups.settled_regions().find(|(group, voters)| is_due(group, voters));
+        let settled = host.groups.overview().settled_regions().find(|(group, voters)| is_due(group, voters));
         let confirmation = settled.map(|(group, voters)| ControlOperation::ConfirmRegionVoters { node: host.node, group, voters });
-        confirmation.or_else(|| host.groups.led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host)))
+        confirmation.or_else(|| host.groups.overview().led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host)))
     }
 
     /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.

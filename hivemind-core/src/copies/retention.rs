@@ -40,7 +40,7 @@ impl RegionCopies {
     /// All data that this node has in its replica or log of a group.
     fn freeze(&mut self, group: GroupId, host: &mut HostAccess<'_>) -> Option<(CopyLabel, Box<dyn FrozenCopy>)> {
         debug_assert!(
-            !self.recovered_logs.contains_key(&group) || host.groups.runs(group).is_none(),
+            !self.recovered_logs.contains_key(&group) || host.groups.overview().runs(group).is_none(),
             "an old log hides the replica of {group:?}"
         );
         let identity = host.identity.as_ref()?;
@@ -50,7 +50,7 @@ impl RegionCopies {
             // The node has not acknowledged anything of a log that its identity does not list.
             Some(_) if !identity.raft_groups.contains(&group) => return None,
             Some(log) => Region::group(group, "").with_files(self.files()).freeze_log(node, log, host.raft_seed, &mut host.ctx)?,
-            None => host.groups.data::<Region>(group).and_then(|_| host.groups.freeze(group, host.ctx.keys))?,
+            None => host.groups.contents().data::<Region>(group).and_then(|_| host.groups.contents().freeze(group, host.ctx.keys))?,
         };
         let region = self.set_aside.label_of(group);
         Some((CopyLabel { region, group, history, end, revision: data.revision(host.ctx.keys), control: None }, data))
@@ -59,7 +59,7 @@ impl RegionCopies {
     /// Stops the replica of a group that has removed this node. A log that could not be read or written stays as it is.
     pub(super) fn retire_replica(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
         let frozen = self.freeze(group, host);
-        let Some(ballot) = host.groups.stop_region(group) else { return };
+        let Some(ballot) = host.groups.regions_mut().stop(group) else { return };
         match frozen {
             Some((label, data)) => {
                 let place = Place::Log { data, ballot: Some(ballot), until: host.ctx.now.time + CONFIRMATION_TIME };
@@ -120,7 +120,7 @@ impl RegionCopies {
     pub(crate) fn set_copies_aside_for(&mut self, recovery: &Recovery, control: Option<ControlCopy>, host: &mut HostAccess<'_>) {
         self.set_global_aside(Some(recovery), control, host);
         let is_reused = |group: &GroupId| group.generation() >= recovery.epoch.generation;
-        let reused: BTreeSet<GroupId> = host.view().own_groups().chain(host.groups.regions()).filter(is_reused).collect();
+        let reused: BTreeSet<GroupId> = host.view().own_groups().chain(host.groups.overview().regions()).filter(is_reused).collect();
         for group in reused {
             self.end_group(group, host);
             self.set_aside.labels.remove(&group);
@@ -225,7 +225,7 @@ fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>
         return state.regions().contains_key(&label.group) && !is_of_other_history(label, state);
     }
     // Directly after a recovery, the only voter has the only other copy.
-    let has_two_copies = state.voters().count() > 1 || host.groups.runs(GLOBAL).is_some();
+    let has_two_copies = state.voters().count() > 1 || host.groups.overview().runs(GLOBAL).is_some();
     label.history == state.epoch().history() && (has_two_copies || host.settings.control.voters == 1)
 }
 
@@ -233,7 +233,7 @@ fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>
 fn keeps_all_of_global(recovery: &Recovery, host: &HostView<'_>) -> bool {
     let Some(&kept) = recovery.kept_until.get(&GLOBAL) else { return false };
     // The recovery names only the time of its last command. Of several records with that time, it may lack some.
-    let written_after = |time| host.groups.changes_after(&[(GLOBAL, time)].into(), 2, host.keys).len();
+    let written_after = |time| host.groups.contents().changes_after(&[(GLOBAL, time)].into(), 2, host.keys).len();
     written_after(kept) == 0 && written_after(Timestamp(kept.0.saturating_sub(1))) <= 1
 }
 

@@ -25,6 +25,26 @@ use crate::wire::event::VotingStatus;
 /// The maximum number of current and former voters to remember.
 const MAX_KNOWN_VOTERS: usize = 256;
 
+/// Why a group has stopped on this node.
+pub(super) struct Failure {
+    pub(super) kind: FailureKind,
+    /// The cause, for operators.
+    pub(super) error: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FailureKind {
+    /// The log may be intact. The group continues when the driver has opened it again.
+    AwaitsLog,
+    /// The node has forgotten its votes and entries, so it continues only under a new id.
+    LogLost {
+        /// When a leader last sent a message to the lost copy.
+        leader_heard_at: Option<Time>,
+    },
+    /// Any other cause, such as a panic. The group continues at the next start of the node.
+    Stopped,
+}
+
 pub(super) struct Group {
     id: GroupId,
     pub(super) name: String,
@@ -36,14 +56,8 @@ pub(super) struct Group {
     known_voters: BTreeSet<NodeId>,
     pub(super) replica: LentReplica,
     pub(super) requests: Requests,
-    /// Why the group stopped on this node.
-    pub(super) error: Option<String>,
-    /// Whether it stopped because this node has lost its log.
-    pub(super) is_lost: bool,
-    /// Whether it stopped only until the driver has opened its log again.
-    pub(super) awaits_log: bool,
-    /// When a leader last sent a message to the lost copy.
-    pub(super) leader_heard_at: Option<Time>,
+    /// Set if the replica has stopped on this node. Requests then go to the other voters.
+    pub(super) failure: Option<Failure>,
     /// Only while this node leads.
     silent_hosts: Option<SilentHosts>,
     outputs: VecDeque<GroupsOutput>,
@@ -59,10 +73,7 @@ impl Group {
             known_voters: BTreeSet::new(),
             replica: LentReplica::new(installed.id, installed.replica),
             requests: Requests::default(),
-            error: None,
-            is_lost: false,
-            awaits_log: false,
-            leader_heard_at: None,
+            failure: None,
             silent_hosts: None,
             outputs: VecDeque::new(),
         }
@@ -130,17 +141,36 @@ impl Group {
         self.outputs.retain(|output| !matches!(output, GroupsOutput::Persist { .. }));
     }
 
-    /// Stops the replica until the next start of the node.
+    /// Stops the replica until the next start of the node. A group that has failed before keeps its way to continue.
     pub(super) fn fail(&mut self, error: String) {
+        self.fail_as(self.failure_kind().unwrap_or(FailureKind::Stopped), error);
+    }
+
+    pub(super) fn fail_as(&mut self, kind: FailureKind, error: String) {
         self.stop();
-        self.error = Some(error);
+        self.failure = Some(Failure { kind, error });
+    }
+
+    pub(super) fn failure_kind(&self) -> Option<FailureKind> {
+        self.failure.as_ref().map(|failure| failure.kind)
+    }
+
+    pub(super) fn is_lost(&self) -> bool {
+        matches!(self.failure_kind(), Some(FailureKind::LogLost { .. }))
+    }
+
+    pub(super) fn awaits_log(&self) -> bool {
+        self.failure_kind() == Some(FailureKind::AwaitsLog)
+    }
+
+    pub(super) fn has_stopped_with_log(&self) -> bool {
+        self.failure.is_some() && !self.is_lost()
     }
 
     /// Stops the replica, and forgets why it could not run. Its log is being removed.
     pub(super) fn reset(&mut self) {
         self.stop();
-        (self.error, self.is_lost, self.leader_heard_at) = (None, false, None);
-        self.awaits_log = false;
+        self.failure = None;
     }
 
     /// The node took part in the group under its id, but has no log. It must not act as if it had promised nothing. `unreadable`: why the log
@@ -150,9 +180,10 @@ impl Group {
             let founders = self.members.keys().copied().chain([node]).collect();
             return self.bootstrap(node, &founders, seed, ctx);
         }
-        self.is_lost = unreadable.is_none();
-        self.awaits_log = unreadable.is_some();
-        self.fail(unreadable.unwrap_or_else(|| "its log on this node is damaged or missing".into()));
+        match unreadable {
+            Some(error) => self.fail_as(FailureKind::AwaitsLog, error),
+            None => self.fail_as(FailureKind::LogLost { leader_heard_at: None }, "its log on this node is damaged or missing".into()),
+        }
     }
 
     /// Calls the replica at once.
@@ -186,11 +217,11 @@ impl Group {
     pub(super) fn log_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
         // Its worker may have failed just now.
         self.run(|_| ());
-        if self.is_lost {
+        if self.is_lost() {
             self.reset();
         }
         // The log of a replica that has stopped may be intact.
-        if self.error.is_some() {
+        if self.failure.is_some() {
             return None;
         }
         self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))?.map_err(|error| self.fail(error.to_string())).ok()
@@ -214,10 +245,13 @@ impl Group {
             return Ok(());
         }
         let incoming = Incoming::decode(message)?;
-        match self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))? {
-            Some(GroupMessage::Raft(bytes)) if self.is_lost && is_from_leader(&bytes) => self.leader_heard_at = Some(ctx.now.time),
-            Some(message) => _ = self.replica.push(ReplicaInput::Message { from, message }),
-            None => {}
+        let Some(message) = self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))? else { return Ok(()) };
+        if let Some(Failure { kind: FailureKind::LogLost { leader_heard_at }, .. }) = &mut self.failure
+            && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))
+        {
+            *leader_heard_at = Some(ctx.now.time);
+        } else {
+            self.replica.push(ReplicaInput::Message { from, message });
         }
         Ok(())
     }
@@ -236,7 +270,7 @@ impl Group {
     /// Lasting problems on this node, except a lost or failed log. The leader also reports those of the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
         let name = self.title();
-        if let Some(error) = self.error.as_ref().filter(|_| !self.is_lost && !self.awaits_log) {
+        if let Some(Failure { kind: FailureKind::Stopped, error }) = &self.failure {
             let advice =
                 "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];
@@ -282,7 +316,7 @@ impl Group {
 
     fn route(&mut self, output: ReplicaOutput, ctx: &mut Context<'_>) {
         match output {
-            ReplicaOutput::Persist { .. } if self.error.is_some() => {}
+            ReplicaOutput::Persist { .. } if self.failure.is_some() => {}
             ReplicaOutput::Persist { number, writes } => self.outputs.push_back(GroupsOutput::Persist { group: self.id, number, writes }),
             ReplicaOutput::Outcome { id, outcome } => self.serve(|requests, place| requests.on_outcome(ctx.node, id, outcome, place, ctx)),
             ReplicaOutput::Status { number, status, lane } => {
@@ -322,10 +356,10 @@ mod tests {
     fn the_requests_to_a_region_that_returns_have_new_ids() {
         let (mut groups, mut test, region) = (Groups::new(Vec::new()), TestContext::new(1), GroupId(100));
         let mut first_id = || {
-            groups.update_region(region, || Region::group(region, "eu"), &BTreeSet::from([id(2)]), &BTreeSet::new());
+            groups.regions_mut().update(region, || Region::group(region, "eu"), &BTreeSet::from([id(2)]), &BTreeSet::new());
             groups.propose(Call { request: RequestId(1), is_patient: false }, region, Vec::new().into(), &test.ctx());
             groups.process(&mut test.ctx());
-            groups.remove_region(region, &mut test.ctx());
+            groups.regions_mut().remove(region, &mut test.ctx());
             match test.sent().remove(0).message {
                 Message::Group { message: GroupMessage::Forward(proposal), .. } => proposal.id,
                 other => panic!("{other:?}"),

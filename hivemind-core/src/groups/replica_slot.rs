@@ -324,20 +324,20 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             let empty = ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([ctx.node]));
             return Ok(bootstrap_log(empty.begin_generation(generation)));
         };
-        let state = state
-            .clone()
-            .continue_alone(|state| group.apply_log_to(state.begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys))?;
+        let state = state.clone().continue_alone(|state| {
+            group.log_tail().apply_to(state.begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys)
+        })?;
         Ok(group.log_from(state.with_sole_voter(group.node())))
     }
 
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {
-        self.group.as_ref()?.log_end(keys)
+        self.group.as_ref()?.log_tail().end(keys)
     }
 
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {
         self.group
             .as_ref()
-            .and_then(|group| group.state_after_log(keys))
+            .and_then(|group| group.log_tail().final_state(keys))
             .map(|state| state.data.changes_after(time, max))
             .unwrap_or_default()
     }
@@ -356,7 +356,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn freeze(&self) -> Option<Box<dyn FrozenCopy>> {
         let group = self.group.as_ref()?;
-        Some(Box::new(Frozen { state: group.state()?.clone(), tail: group.unapplied_proposals() }))
+        Some(Box::new(Frozen { state: group.state()?.clone(), tail: group.log_tail().proposals() }))
     }
 
     fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {

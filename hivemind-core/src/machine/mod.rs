@@ -392,18 +392,18 @@ impl Machine {
     pub fn groups(&self) -> impl Iterator<Item = GroupStatus> {
         // After a recovery, the node may still run a group that the cluster does not know.
         let is_known = |group| self.event_log.as_ref().is_some_and(|log| log.cluster_state().regions().contains_key(&group));
-        self.groups.statuses().filter(move |status| !status.group.is_created_region() || is_known(status.group))
+        self.groups.overview().statuses().filter(move |status| !status.group.is_created_region() || is_known(status.group))
     }
 
     /// The term of such a group, which rises with each election. `None` unless this node is a voter or learner of the group.
     pub fn group_term(&self, group: GroupId) -> Option<u64> {
-        self.groups.term(group)
+        self.groups.overview().term(group)
     }
 
     /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group. If a
     /// [worker](Machine::use_workers) has the data, this waits for the end of its task.
     pub fn group_data<D: ReplicatedData>(&self, group: GroupId) -> Option<&D> {
-        self.groups.data(group)
+        self.groups.contents().data(group)
     }
 
     /// The body of a section that this node has published.
@@ -427,7 +427,8 @@ impl Machine {
             Timer::RaftTick { .. } | Timer::RaftRequests { .. } | Timer::LeaderHeartbeat | Timer::Housekeeping => {
                 let node = self.node();
                 if let Some(control) = &mut self.control {
-                    if let Some(other_voters) = control.cluster_state().map(|cluster_state| self.groups.needed_voters(cluster_state, node))
+                    if let Some(other_voters) =
+                        control.cluster_state().map(|cluster_state| self.groups.overview().needed_voters(cluster_state, node))
                     {
                         control.set_other_voters(other_voters, &context!(self));
                     }

@@ -235,9 +235,9 @@ impl<S: StateMachine> RaftGroup<S> {
                 self.apply_configuration(entry, result, ctx.now.time);
             }
         }
-        self.departed_voters.clear();
+        self.members.departed_voters.clear();
         if !voters.is_empty() {
-            self.departed_voters = &voters - &self.needed_voters();
+            self.members.departed_voters = &voters - &self.needed_voters();
         }
         Ok(())
     }

@@ -121,7 +121,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// The state when the whole log and the held proposals are applied.
     pub(crate) fn state_after_proposals(&self, keys: &dyn Keys) -> Option<S> {
-        let mut state = self.state_after_log(keys)?;
+        let mut state = self.log_tail().final_state(keys)?;
         for proposal in &self.held {
             state.apply(proposal, keys).ok()?;
         }

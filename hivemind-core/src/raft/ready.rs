@@ -6,9 +6,8 @@ use super::backlog::{ApplyResult, Backlog};
 use super::configuration::VotingChange;
 use super::log_entry::EntryContent;
 use super::output::GroupOutput;
-use super::pending_requests::Stage;
 use super::raft_node::{RaftMessage, RaftMessageBody, Ready};
-use super::{MAX_FORMER_MEMBERS, NotApplied, RaftGroup, StateMachine};
+use super::{RaftGroup, StateMachine};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::ProposalId;
@@ -116,12 +115,8 @@ impl<S: StateMachine> RaftGroup<S> {
         let (Some(events), Some(state)) = (events, &self.state) else { return };
         result.events.extend(events);
         self.raft.apply_change(changes, !state.is_in_group(self.node));
-        self.former_members.extend(self.last_contact.keys().filter(|node| !state.is_in_group(**node)));
-        self.former_members.retain(|node| !state.is_in_group(*node));
-        while self.former_members.len() > MAX_FORMER_MEMBERS {
-            self.former_members.pop_first();
-        }
-        self.last_contact.retain(|node, _| state.is_in_group(*node));
+        self.members.update_former(self.contacts.nodes(), |node| state.is_in_group(node));
+        self.contacts.retain(|node| state.is_in_group(node));
     }
 
     /// Replaces the state with a snapshot from the leader. The snapshot, or the log up to its index, is already durable.
@@ -143,56 +138,5 @@ impl<S: StateMachine> RaftGroup<S> {
             }
         }
         self.update_membership();
-    }
-
-    /// Updates whether this node is a voter or learner. A removed node keeps its log and vote. If it is added again, it
-    /// must not have forgotten what it acknowledged.
-    ///
-    /// A removed node may still apply entries from before its removal. They do not make it a voter again.
-    pub(super) fn update_membership(&mut self) {
-        let state = self.state.as_ref();
-        if state.is_none_or(|state| state.is_in_group(self.node) && !self.is_observed_as_removed(state.position())) {
-            self.is_removed = false;
-        } else {
-            self.mark_removed();
-        }
-    }
-
-    pub(super) fn mark_removed(&mut self) {
-        if !self.is_removed {
-            self.is_removed = true;
-            self.outputs.push_back(GroupOutput::Removed);
-        }
-    }
-
-    /// Reports a new leader or term.
-    pub(super) fn update_leadership(&mut self, ctx: &mut Context<'_>) {
-        let leading_term = self.raft.is_leader().then(|| self.raft.term());
-        if leading_term != self.leading_term {
-            if self.leading_term.is_some() {
-                self.on_leadership_lost(ctx);
-            }
-            self.leading_term = leading_term;
-            if leading_term.is_some() {
-                self.outputs.push_back(GroupOutput::LeadershipChanged { is_leader: true });
-            }
-        }
-        let now = (self.raft.leader(), self.raft.term());
-        if now != self.reported_leader {
-            self.reported_leader = now;
-            self.outputs.push_back(GroupOutput::LeaderChanged { leader: now.0, term: now.1 });
-            if now.0.is_some() {
-                self.repeat_reads(ctx);
-            }
-        }
-    }
-
-    fn on_leadership_lost(&mut self, ctx: &mut Context<'_>) {
-        self.last_leader_contact = ctx.now.time;
-        self.outputs.push_back(GroupOutput::LeadershipChanged { is_leader: false });
-        self.fail_remote_reads(ctx);
-        for id in self.pending.take_proposals(|proposal| proposal.stage == Stage::Appended) {
-            self.send_outcome(id, NotApplied::Unknown.into(), ctx);
-        }
     }
 }

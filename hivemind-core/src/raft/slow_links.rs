@@ -41,14 +41,14 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// On the leader: how long the replication of its proposals has made no progress.
     pub(crate) fn idle_time(&self, ctx: &Context<'_>) -> Duration {
-        let transfers = self.last_contact.keys().filter_map(|follower| ctx.link(*follower).progress_at);
+        let transfers = self.contacts.nodes().filter_map(|follower| ctx.link(follower).progress_at);
         ctx.now.time.since(transfers.fold(self.progress_at, Ord::max))
     }
 
     /// No part of a snapshot is overdue while its link carries a large frame.
     pub(super) fn await_large_frames(&mut self, ctx: &Context<'_>) {
         let now = ctx.now.time;
-        for &peer in self.last_contact.keys().filter(|peer| ctx.link(**peer).is_busy(now)) {
+        for peer in self.contacts.nodes().filter(|peer| ctx.link(*peer).is_busy(now)) {
             self.raft.postpone_transfers(peer, now);
             if let Some(receiver) = self.receiver.as_mut().filter(|_| self.raft.leader() == Some(peer)) {
                 receiver.postpone(now);

@@ -58,7 +58,7 @@ impl<S: StateMachine> RaftGroup<S> {
             Err(ChunkError::Invalid(reason)) => return Err(reason),
             Err(ChunkError::Unknown(data)) => self.stop(data),
         }
-        self.record_contact(from, ctx.now.time);
+        self.contacts.record(from, self.raft.leader(), ctx.now.time);
         self.continue_transfer(ctx);
         Ok(())
     }

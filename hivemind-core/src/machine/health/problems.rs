@@ -99,8 +99,8 @@ impl Machine {
         }
         self.copies.lost_copy_problem(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Storage, message));
         let damaged_copy = self.copies.damaged_file_problem();
-        self.groups.copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
-        self.groups.log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
+        self.groups.overview().copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
+        self.groups.failures().log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
         self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
         for (role, status) in self.roles.statuses() {
             if let Some(panic) = &status.failing {
@@ -117,7 +117,7 @@ impl Machine {
         }
         // Without a majority of the voters, no region has a leader either.
         if !self.condition_monitor.condition().degraded {
-            let problems = self.groups.problems(&self.copies.unlisted_groups(&self.host_view()), &self.settings, self.now.time);
+            let problems = self.groups.failures().problems(&self.copies.unlisted_groups(&self.host_view()), &self.settings, self.now.time);
             problems.into_iter().for_each(|message| add(ProblemKind::Region, message));
         }
         self.copies.copy_problems(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Region, message));

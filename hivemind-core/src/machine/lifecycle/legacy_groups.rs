@@ -45,12 +45,12 @@ impl Machine {
         };
         self.awaits_founders = false;
         // After a recovery, a group without data runs as a learner.
-        let is_missing = |group: &GroupId| !group.is_created_region() && self.groups.is_started(*group) == is_alone;
-        let statuses = self.groups.statuses().filter(|status| status.applied.is_none() && status.error.is_none());
+        let is_missing = |group: &GroupId| !group.is_created_region() && self.groups.overview().is_started(*group) == is_alone;
+        let statuses = self.groups.overview().statuses().filter(|status| status.applied.is_none() && status.error.is_none());
         let missing: Vec<GroupId> = statuses.map(|status| status.group).filter(is_missing).collect();
         for group in missing {
             let part = RegionPart { founders: founders.contains(&node).then(|| founders.clone()), log: None };
-            self.groups.start_region(group, (node, false), part, self.raft_seed, &mut context!(self));
+            self.groups.regions_mut().start(group, (node, false), part, self.raft_seed, &mut context!(self));
         }
     }
 }

@@ -281,7 +281,7 @@ impl Machine {
             self.control = Some(Box::new(ControlPlane::new_learner(node, self.raft_seed, &mut context!(self))));
             self.update_raft_members();
         }
-        self.groups.start_learners(node, self.raft_seed, &mut context!(self));
+        self.groups.installed_mut().start_learners(node, self.raft_seed, &mut context!(self));
         if let Some(log) = &mut self.event_log {
             log.set_tail_limit(self.settings.events.voter_tail_bytes);
         }
@@ -325,7 +325,7 @@ impl Machine {
         // After a failed write, a log may exist that the identity does not list.
         let has_voted = self.has_voted() || self.awaits_group_logs();
         let has_global = self.identity.as_ref().is_some_and(|identity| identity.raft_groups.contains(&GLOBAL));
-        let is_global_set_aside = has_global && !self.groups.has_stopped_with_log(GLOBAL);
+        let is_global_set_aside = has_global && !self.groups.failures().has_stopped_with_log(GLOBAL);
         self.groups.stop();
         self.copies.forget_log_failures();
         self.control = None;

@@ -271,7 +271,7 @@ impl Machine {
                 self.effects.store(std::mem::take(&mut writes), AfterWrite::Control { number, node: FIRST }, &mut self.out);
             }
         }
-        self.groups.bootstrap(FIRST, self.raft_seed, &mut context!(self));
+        self.groups.installed_mut().bootstrap(FIRST, self.raft_seed, &mut context!(self));
         while let Some(output) = self.groups.poll_output() {
             if let GroupsOutput::Persist { group, number, writes } = output {
                 identity.raft_groups.insert(group);
@@ -326,7 +326,7 @@ impl Machine {
         let logs = self.copies.take_installed_logs();
         let former = self.identity.as_ref().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
         let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
-        self.groups.recover(node, &logs, &former, self.raft_seed, &mut context!(self));
+        self.groups.installed_mut().recover(node, &logs, &former, self.raft_seed, &mut context!(self));
     }
 
     /// Starts the control plane from its log. Returns false if the log is damaged; then the node stops.

@@ -143,7 +143,7 @@ impl Machine {
         let control = self.control.as_deref().filter(|control| control.is_voter_or_learner());
         let control = control.and_then(ControlPlane::encoder).ok_or(BackupError::NotAVoter)?;
         let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
-        for (group, encoder) in self.groups.encoders() {
+        for (group, encoder) in self.groups.contents().encoders() {
             groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
         }
         Ok(self.backup_source(groups))
@@ -158,7 +158,7 @@ impl Machine {
 
     /// The data of one region. It is empty if this node has no copy.
     pub fn region_backup(&self, region: GroupId) -> BackupSource {
-        let encoders = self.groups.encoders().filter(|(group, _)| *group == region && group.is_created_region());
+        let encoders = self.groups.contents().encoders().filter(|(group, _)| *group == region && group.is_created_region());
         self.backup_source(encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect())
     }
 }

@@ -54,7 +54,7 @@ impl Machine {
             return Err(RecoveryError::HasMajority);
         }
         let epoch = Epoch::of_recovery(generation.checked_add(1).ok_or(RecoveryError::Outdated)?, number, &self.keys.public());
-        let kept_until = self.groups.recoverable_times(&ctx).chain([(GroupId::CONTROL, time)]).collect();
+        let kept_until = self.groups.contents().recoverable_times(&ctx).chain([(GroupId::CONTROL, time)]).collect();
         let (voter, addresses) = (self.keys.public(), self.profile.addresses.clone());
         let voters = state.iter().flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
         let others = voters.filter(|member| member.key != voter);
@@ -67,7 +67,7 @@ impl Machine {
     pub fn lacks_only_global(&self) -> bool {
         let (settings, now) = (&self.settings.control, self.now.time);
         let has_leader = self.control.as_ref().is_some_and(|control| control.leader().is_some() && !control.is_cut_off(now, settings));
-        has_leader && self.groups.time_without_leader(GLOBAL, now).is_some_and(|time| time >= settings.degraded_after)
+        has_leader && self.groups.overview().time_without_leader(GLOBAL, now).is_some_and(|time| time >= settings.degraded_after)
     }
 
     /// Whether this node would leave a working cluster if it followed a recovery. A driver asks this before it passes the statement of an
@@ -81,7 +81,7 @@ impl Machine {
         let has_heard_leader = knows_leader || self.condition_monitor.last_leader_contact().is_some();
         let hears_leader = has_heard_leader && self.phase == Phase::Member && !self.condition_monitor.condition().degraded;
         // The control plane keeps its leader if only `global` has lost its majority, and that needs a recovery too.
-        let mut lost = self.groups.lost(self.settings.control.degraded_after, self.now.time);
+        let mut lost = self.groups.failures().lost(self.settings.control.degraded_after, self.now.time);
         let lacks_global = self.lacks_only_global() || lost.any(|(group, has_leader)| group == GLOBAL && !has_leader);
         hears_leader && !lacks_global
     }
@@ -156,8 +156,8 @@ impl Machine {
         let steps = epoch.generation - identity.epoch.generation;
         identity.epoch = epoch;
         identity.recovery_notice = Some(notice_of_voter(epoch, self.now.wall));
-        let logs = self.groups.logs_as_sole_voter(epoch.generation, steps, &context!(self));
-        self.groups.stop_installed();
+        let logs = self.groups.installed_mut().logs_as_sole_voter(epoch.generation, steps, &context!(self));
+        self.groups.installed_mut().stop();
         let mut writes: Vec<Write> = logs.iter().flat_map(|(&group, log)| log.writes(group)).collect();
         if let Some(identity) = &mut self.identity {
             identity.raft_groups.retain(|group| group.is_created_region());
@@ -173,7 +173,8 @@ impl Machine {
     pub(crate) fn start_groups(&mut self) {
         let logs = self.copies.take_installed_logs();
         let former = logs.keys().copied().collect();
-        self.groups.recover(self.node(), &logs, &former, self.raft_seed, &mut context!(self));
+        let node = self.node();
+        self.groups.installed_mut().recover(node, &logs, &former, self.raft_seed, &mut context!(self));
         self.update_raft_members();
     }
 
@@ -208,7 +209,7 @@ impl Machine {
             return Err(RecoveryError::Outdated);
         }
         // To follow drops the log of `global`, and a stopped replica has nothing to set aside.
-        if self.groups.has_stopped_with_log(GLOBAL) {
+        if self.groups.failures().has_stopped_with_log(GLOBAL) {
             return Err(RecoveryError::GlobalHasStopped);
         }
         let (discarded, notice) = self.discard_changes(recovery);
@@ -219,7 +220,7 @@ impl Machine {
         });
         let control = self.control_copy();
         self.with_copies(|copies, host| copies.set_copies_aside_for(recovery, control, host));
-        self.groups.stop_installed();
+        self.groups.installed_mut().stop();
         self.control = None;
         self.effects.cancel_raft_starts();
         self.copies.on_new_generation();
@@ -299,7 +300,7 @@ impl Machine {
         let time = recovery.kept_until.get(&GroupId::CONTROL).copied().unwrap_or_default();
         let tokens = self.control.iter().flat_map(|control| control.tokens_after(time));
         discarded.extend(tokens.map(|label| format!("the join token `{label}` was created")));
-        discarded.extend(self.groups.changes_after(&recovery.kept_until, MAX_DISCARDED, &*self.keys));
+        discarded.extend(self.groups.contents().changes_after(&recovery.kept_until, MAX_DISCARDED, &*self.keys));
         let notice = notice_of_follower(&self.recovered_host(recovery), recovery.epoch, &discarded, self.now.wall);
         (discarded, notice)
     }

@@ -37,8 +37,12 @@ pub(crate) type ControlClient = GroupClient<ControlOperation, ProposalTag>;
 impl Machine {
     /// Whether a group has the voters of the control plane, and this node hears no leader of either.
     pub(crate) fn is_degraded_for(&self, group: GroupId) -> bool {
-        let hears_leader =
-            || self.groups.time_without_leader(group, self.now.time).is_some_and(|time| time < self.settings.control.voter_degraded_after);
+        let hears_leader = || {
+            self.groups
+                .overview()
+                .time_without_leader(group, self.now.time)
+                .is_some_and(|time| time < self.settings.control.voter_degraded_after)
+        };
         self.condition_monitor.condition().degraded && !group.is_created_region() && !hears_leader()
     }
 

@@ -51,7 +51,8 @@ impl VoterConfirmations {
     ) {
         let control = state.iter().flat_map(|state| state.raft_members().keys().copied());
         let in_regions = state.iter().flat_map(|state| state.regions().values().flat_map(RegionInfo::members));
-        let missing: BTreeSet<NodeId> = control.chain(in_regions).chain(groups.statuses().flat_map(|group| group.voters)).collect();
+        let missing: BTreeSet<NodeId> =
+            control.chain(in_regions).chain(groups.overview().statuses().flat_map(|group| group.voters)).collect();
         let round_trip = missing.iter().map(|node| ctx.timers.links.get(*node).round_trip).max().unwrap_or_default();
         self.pending.push(PendingConfirmation { request, index, missing, deadline: ctx.now.time + TIMEOUT + round_trip });
         self.answer_confirmed(state, effects, ctx);

@@ -163,7 +163,7 @@ impl Surveys {
                 if groups.reports_leadership(*group) {
                     PeerMessage::Leading { survey }.send(*group, from, ctx);
                 }
-                let report = groups.copy_report(*group);
+                let report = groups.overview().copy_report(*group);
                 PeerMessage::Report { survey, report }.send(*group, from, ctx);
             }
             Some(PeerMessage::Report { survey, report }) => {
@@ -264,8 +264,8 @@ impl SurveyView<'_> {
         let Some(state) = self.state else { return BTreeMap::new() };
         let control = self.control.filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
         let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
-        if self.groups.statuses().any(|status| status.group == GLOBAL) {
-            groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.configuration(GLOBAL)));
+        if self.groups.overview().statuses().any(|status| status.group == GLOBAL) {
+            groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.overview().configuration(GLOBAL)));
         }
         for (&group, region) in state.regions().iter().filter(|(_, region)| state.reaches_region(own, region)) {
             let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);

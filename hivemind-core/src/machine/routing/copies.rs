@@ -26,7 +26,7 @@ impl Machine {
     /// Whether the logs of the Raft groups other than the control plane's have failed. The driver should then open them again, and report
     /// [`GroupLogsReopened`](crate::machine::MachineInput::GroupLogsReopened).
     pub fn awaits_group_logs(&self) -> bool {
-        self.groups.awaits_logs()
+        self.groups.failures().awaits_logs()
     }
 
     /// The bytes of a region that this node has fetched, and about all that it needs, while it gets the state of the leader.
@@ -36,12 +36,12 @@ impl Machine {
 
     /// How far this node is with the transfer or repair of a region. `None` if there is neither.
     pub fn copy_progress(&self, group: GroupId) -> Option<CopyProgress> {
-        self.groups.progress(group)
+        self.groups.overview().progress(group)
     }
 
     /// What the replica of a region has done about damaged or missed data.
     pub fn repair_counts(&self, group: GroupId) -> RepairCounts {
-        self.groups.repair_counts(group)
+        self.groups.overview().repair_counts(group)
     }
 
     /// Lets the regions of a new machine keep their records in files. They must last as long as its writes. Call this before the first input.

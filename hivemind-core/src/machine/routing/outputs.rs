@@ -31,7 +31,7 @@ impl Machine {
         self.update_view();
         self.observe_runs();
         if let Some(view) = self.views.current().filter(|view| view.site().is_some()) {
-            self.groups.watch_site(view, &self.settings, self.now);
+            self.groups.regions_mut().watch_site(view, &self.settings, self.now);
         }
         // A role that panicked is retried, even if the view does not change.
         if let Some(retry_at) = self.roles.next_retry(self.now.time) {

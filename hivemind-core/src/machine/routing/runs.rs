@@ -24,7 +24,7 @@ macro_rules! voter_view {
         let is_current = $machine.control.is_some() && $machine.phase == Phase::Member && !$machine.condition_monitor.condition().stale;
         let cluster_state = $machine.event_log.as_ref().filter(|_| is_current).map(|log| log.cluster_state());
         cluster_state.filter(|state| state.is_full()).and_then(|cluster_state| {
-            let (runs, leader) = $machine.groups.runs(GLOBAL).zip($machine.groups.leader(GLOBAL))?;
+            let (runs, leader) = $machine.groups.overview().runs(GLOBAL).zip($machine.groups.overview().leader(GLOBAL))?;
             let vacated = $machine
                 .control
                 .as_ref()?

@@ -1,0 +1,78 @@
+//! A group before it runs: its id, its name and the type of its data.
+
+use std::sync::Arc;
+
+use hivemind_records::store::Files;
+
+use super::group::Group;
+use super::replica::Replica;
+use super::replica_slot::ReplicaSlot;
+use super::{FrozenCopy, ReplicatedData, snapshot_time};
+use crate::context::Context;
+use crate::ids::{GroupId, NodeId};
+use crate::raft::{LogEnd, SnapshotError};
+use crate::storage::RecoveredRaftLog;
+
+/// A group that a node installs.
+pub struct InstalledGroup {
+    pub(super) id: GroupId,
+    pub(super) name: String,
+    pub(super) replica: Box<dyn Replica>,
+}
+
+impl InstalledGroup {
+    /// Installs a group. A new cluster starts it with this data. All voters of a cluster must install the same groups.
+    ///
+    /// # Panics
+    /// If `id` is [`GroupId::CONTROL`].
+    pub fn new<D: ReplicatedData>(id: GroupId, data: D) -> Self {
+        assert_ne!(id, GroupId::CONTROL, "the control plane's group is always installed");
+        InstalledGroup { id, name: id.to_string(), replica: Box::new(ReplicaSlot::new(id, data)) }
+    }
+
+    /// Sets the name of the data for messages. Default: the id of the group.
+    #[must_use]
+    pub fn named(self, name: &str) -> Self {
+        InstalledGroup { name: name.to_owned(), ..self }
+    }
+
+    pub(crate) fn with_files(mut self, files: Option<&Arc<dyn Files>>) -> Self {
+        self.replica.set_files(files);
+        self
+    }
+
+    pub(crate) fn id(&self) -> GroupId {
+        self.id
+    }
+
+    /// The log with which `voter` continues the group alone from a backup, `steps` generations later. Without a snapshot, the group starts with its initial data.
+    ///
+    /// # Errors
+    /// [`SnapshotError`]: the snapshot is damaged, or of another version.
+    pub(crate) fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
+        self.replica.restored_log(voter, snapshot, steps)
+    }
+
+    /// The data of a backup as a copy, and the end of a log that begins with it.
+    pub(crate) fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+        self.replica.copy_of_snapshot(snapshot)
+    }
+
+    /// Decodes what [`FrozenCopy::encode`] has written.
+    pub(crate) fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
+        self.replica.decode_copy(bytes)
+    }
+
+    /// All that `node` has in a log whose replica has not started. `None` if the log has no data, or is damaged.
+    pub(crate) fn freeze_log(
+        self,
+        node: NodeId,
+        log: &RecoveredRaftLog,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
+        let mut group = Group::new(self);
+        group.recover(node, log, seed, ctx);
+        LogEnd::of(log, snapshot_time).zip(group.replica.wait().freeze())
+    }
+}

@@ -1,0 +1,39 @@
+//! When this node last heard each voter or learner, and a leader.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::ids::NodeId;
+use crate::time::Time;
+
+pub(super) struct Contacts {
+    heard_at: BTreeMap<NodeId, Time>,
+    /// The start of the group counts too, and so does the end of this node's own leadership.
+    pub(super) leader_heard_at: Time,
+}
+
+impl Contacts {
+    pub(super) fn new(now: Time) -> Self {
+        Contacts { heard_at: BTreeMap::new(), leader_heard_at: now }
+    }
+
+    /// A valid Raft message has arrived.
+    pub(super) fn record(&mut self, from: NodeId, leader: Option<NodeId>, now: Time) {
+        self.heard_at.insert(from, now);
+        if leader == Some(from) {
+            self.leader_heard_at = now;
+        }
+    }
+
+    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.heard_at.keys().copied()
+    }
+
+    pub(super) fn heard_within(&self, limit: Duration, now: Time) -> impl Iterator<Item = NodeId> {
+        self.heard_at.iter().filter(move |(_, at)| now.since(**at) <= limit).map(|(&node, _)| node)
+    }
+
+    pub(super) fn retain(&mut self, is_in_group: impl Fn(NodeId) -> bool) {
+        self.heard_at.retain(|node, _| is_in_group(*node));
+    }
+}

@@ -1,0 +1,121 @@
+//! Tracks which node leads, and ends or transfers the leadership of this node.
+//!
+//! | state | meaning |
+//! |---|---|
+//! | follower or candidate | forwards requests to the leader, if it knows one |
+//! | leader | appends proposals, but may not know yet which entries are committed |
+//! | established leader | has committed an entry in its term, so it may confirm reads |
+//!
+//! The next leader may commit or drop what this one has appended. So those proposals get an unknown outcome, and never a refusal.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::pending_requests::Stage;
+use super::{GroupOutput, NotApplied, RaftGroup, StateMachine};
+use crate::context::Context;
+use crate::ids::NodeId;
+use crate::injected_bug::InjectedBug;
+use crate::settings::RaftSettings;
+use crate::time::Time;
+
+fn two_election_timeouts(settings: &RaftSettings) -> Duration {
+    settings.tick * u32::try_from(settings.election_ticks * 2).unwrap_or(u32::MAX)
+}
+
+impl<S: StateMachine> RaftGroup<S> {
+    pub(crate) fn is_leader(&self) -> bool {
+        self.raft.is_leader()
+    }
+
+    /// Whether this node is the leader and knows all committed entries.
+    pub(crate) fn is_established(&self) -> bool {
+        self.raft.is_established()
+    }
+
+    pub(crate) fn leader(&self) -> Option<NodeId> {
+        self.raft.leader()
+    }
+
+    pub(crate) fn term(&self) -> u64 {
+        self.raft.term()
+    }
+
+    /// The time since this node last had contact with a leader.
+    pub(crate) fn time_without_leader(&self, now: Time) -> Duration {
+        self.leader_heard_at().map_or(Duration::ZERO, |heard_at| now.since(heard_at))
+    }
+
+    /// When this node last had contact with a leader. `None` if it is the leader.
+    pub(crate) fn leader_heard_at(&self) -> Option<Time> {
+        (!self.is_leader()).then_some(self.contacts.leader_heard_at)
+    }
+
+    /// Whether this node has had recent contact with a majority of the voters.
+    pub(crate) fn has_quorum(&self, ctx: &Context<'_>) -> bool {
+        let reachable = self.reachable_nodes(ctx);
+        self.state.as_ref().is_some_and(|state| state.configuration().has_quorum(&reachable))
+    }
+
+    /// The voters and learners that sent a Raft message within two election timeouts, and this node.
+    pub(crate) fn reachable_nodes(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
+        let limit = two_election_timeouts(&ctx.settings.raft) * self.slowdown(ctx);
+        self.contacts.heard_within(limit, ctx.now.time).chain([self.node]).collect()
+    }
+
+    /// Starts to transfer leadership to another voter.
+    pub(crate) fn transfer_leadership(&mut self, to: NodeId) {
+        self.raft.transfer_leadership(to);
+    }
+
+    pub(crate) fn is_transferring_leadership(&self) -> bool {
+        self.raft.is_transferring_leadership()
+    }
+
+    /// Makes the leader step down if its disk hangs and the other voters can elect a new leader. A leader cannot apply
+    /// entries that are not on its own disk.
+    pub(super) fn step_down_if_disk_hangs(&mut self, ctx: &Context<'_>) {
+        let limit = two_election_timeouts(&ctx.settings.raft);
+        let is_stuck = self.raft.oldest_log_write().is_some_and(|since| ctx.now.time.since(since) >= limit);
+        if !self.raft.is_leader() || !is_stuck || ctx.settings.has_bug(InjectedBug::StuckDiskLeads) {
+            return;
+        }
+        let mut others = self.reachable_nodes(ctx);
+        others.remove(&self.node);
+        if self.state.as_ref().is_some_and(|state| state.configuration().has_quorum(&others)) {
+            self.raft.step_down();
+        }
+    }
+
+    /// Reports a new leader or term.
+    pub(super) fn update_leadership(&mut self, ctx: &mut Context<'_>) {
+        let leading_term = self.raft.is_leader().then(|| self.raft.term());
+        if leading_term != self.leading_term {
+            if self.leading_term.is_some() {
+                self.on_leadership_lost(ctx);
+            }
+            self.leading_term = leading_term;
+            if leading_term.is_some() {
+                self.outputs.push_back(GroupOutput::LeadershipChanged { is_leader: true });
+            }
+        }
+        let leader = self.raft.leader();
+        let term = self.raft.term();
+        if (leader, term) != self.reported_leader {
+            self.reported_leader = (leader, term);
+            self.outputs.push_back(GroupOutput::LeaderChanged { leader, term });
+            if leader.is_some() {
+                self.repeat_reads(ctx);
+            }
+        }
+    }
+
+    fn on_leadership_lost(&mut self, ctx: &mut Context<'_>) {
+        self.contacts.leader_heard_at = ctx.now.time;
+        self.outputs.push_back(GroupOutput::LeadershipChanged { is_leader: false });
+        self.fail_remote_reads(ctx);
+        for id in self.pending.take_proposals(|proposal| proposal.stage == Stage::Appended) {
+            self.send_outcome(id, NotApplied::Unknown.into(), ctx);
+        }
+    }
+}

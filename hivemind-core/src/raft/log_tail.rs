@@ -1,0 +1,67 @@
+//! Reads the entries that a node has stored, but not applied.
+//!
+//! They may never be committed, so they are applied only to clones of the state.
+
+use hivemind_records::store::ReadError;
+
+use super::log_entry::EntryContent;
+use super::raft_node::RaftNode;
+use super::{LogEnd, StateMachine};
+use crate::frame::STREAM_LIMIT;
+use crate::keys::Keys;
+use crate::wire::codec;
+use crate::wire::command::Proposal;
+
+pub(crate) struct LogTail<'a, S> {
+    pub(super) raft: &'a RaftNode<S>,
+    /// The state before these entries.
+    pub(super) state: Option<&'a S>,
+}
+
+impl<S: StateMachine> LogTail<'_, S> {
+    /// The state after all entries in the log of this node, committed or not. The lost voters may have committed them. `None` for a
+    /// learner that waits for its first snapshot. If the entries need a damaged file, it is the state without them.
+    pub(crate) fn final_state(&self, keys: &dyn Keys) -> Option<S> {
+        let state = self.state?;
+        Some(self.apply_to(state.clone(), |_, proposal| proposal, keys).unwrap_or_else(|_| state.clone()))
+    }
+
+    /// The end of the log of this node. `None` like [`Self::final_state`].
+    pub(crate) fn end(&self, keys: &dyn Keys) -> Option<LogEnd> {
+        Some(LogEnd { time: self.final_state(keys)?.log_time(), term: self.raft.last_term(), index: self.raft.last_index() })
+    }
+
+    /// Applies the entries that are not applied yet to another state. `convert` can change each proposal before.
+    pub(crate) fn apply_to(
+        &self,
+        mut state: S,
+        convert: impl Fn(&S, Proposal<S::Command>) -> Proposal<S::Command>,
+        keys: &dyn Keys,
+    ) -> Result<S, ReadError> {
+        for entry in self.raft.unapplied_entries() {
+            match entry {
+                EntryContent::Nothing => {}
+                EntryContent::Command(bytes) => match codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes) {
+                    Ok(proposal) => {
+                        let proposal = convert(&state, proposal);
+                        state.apply(&proposal, keys)?;
+                    }
+                    Err(_) => break,
+                },
+                EntryContent::ConfigurationChange(changes, time) => drop(state.change_configuration(&changes, time)),
+                EntryContent::LeaveJoint => drop(state.leave_joint_configuration()),
+                EntryContent::Unknown => break,
+            }
+        }
+        Ok(state)
+    }
+
+    /// The commands in the log that are not applied yet.
+    pub(crate) fn proposals(&self) -> Vec<Proposal<S::Command>> {
+        let commands = self.raft.unapplied_entries().filter_map(|entry| match entry {
+            EntryContent::Command(bytes) => Some(bytes),
+            _ => None,
+        });
+        commands.map_while(|bytes| codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes).ok()).collect()
+    }
+}
