@@ -6,9 +6,11 @@ use std::time::Duration;
 use hivemind_types::time::Time;
 
 use super::{FileJobs, Outcome, start_job};
-use crate::store::{FileError, ReadError};
+use crate::model::StreamName;
+use crate::request::operation::Rules;
+use crate::storage::{FileError, ReadError};
+use crate::stream::map::StreamMap;
 use crate::stream::{Mending, MendingError, Stream};
-use crate::{RegionState, StreamName};
 
 /// After a step without progress, the next one waits. The time doubles between these two.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
@@ -29,13 +31,19 @@ pub(crate) enum Obstacle {
 struct Setback {
     at: Time,
     pause: Duration,
-    /// See [`Mender::situation`]. If it changes, the pause ends.
+    /// If it changes, the pause ends.
     situation: Situation,
     obstacle: Option<Obstacle>,
 }
 
-/// The number of suspect files, whether records are missing, whether these count as lost, and whether the feature is on.
-type Situation = (usize, bool, bool, bool);
+/// What decides whether a step can make progress.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Situation {
+    suspect_files: usize,
+    misses_records: bool,
+    has_lost_records: bool,
+    may_miss_records: bool,
+}
 
 #[derive(Clone, Default)]
 pub(crate) struct Mender {
@@ -56,7 +64,12 @@ impl Mender {
     }
 
     fn situation(&self, stream: &Stream) -> Situation {
-        (stream.suspect_files().count(), stream.records.missing.count > 0, !stream.records.lost.is_empty(), self.may_miss_records)
+        Situation {
+            suspect_files: stream.suspect_files().count(),
+            misses_records: stream.records.missing.count > 0,
+            has_lost_records: !stream.records.lost.is_empty(),
+            may_miss_records: self.may_miss_records,
+        }
     }
 
     /// Applies the result of a step.
@@ -76,45 +89,45 @@ impl Mender {
     }
 }
 
-impl RegionState {
+impl FileJobs {
     /// Takes over what other readers have found, such as a backup.
-    fn suspect_damaged_files(&self, jobs: &FileJobs) {
-        let damaged = jobs.files.damaged();
-        for part in self.parts().filter(|part| damaged.contains(&part.id())) {
+    fn suspect_damaged_files(&self, streams: &StreamMap) {
+        let damaged = self.files.damaged();
+        for part in streams.parts().filter(|part| damaged.contains(&part.id())) {
             part.set_suspect(true);
         }
     }
 
-    pub(super) fn tend_damage(&mut self, jobs: &mut FileJobs, now: Time) {
-        self.finish_mending(jobs, now);
-        self.suspect_damaged_files(jobs);
-        let mender = &mut jobs.mender;
-        let had_suspects = std::mem::replace(&mut mender.has_suspects, self.parts().any(|part| part.is_suspect()));
-        if mender.has_suspects && !had_suspects && !jobs.verifier.is_running() {
-            jobs.verifier.check_all();
+    pub(super) fn tend_damage(&mut self, streams: &mut StreamMap, now: Time) {
+        self.finish_mending(streams, now);
+        self.suspect_damaged_files(streams);
+        let mender = &mut self.mender;
+        let had_suspects = std::mem::replace(&mut mender.has_suspects, streams.parts().any(|part| part.is_suspect()));
+        if mender.has_suspects && !had_suspects && !self.verifier.is_running() {
+            self.verifier.check_all();
         }
         if mender.is_running() {
             return;
         }
         let mut setbacks = std::mem::take(&mut mender.setbacks);
-        setbacks.retain(|name, setback| self.streams.get(name).is_some_and(|stream| mender.situation(stream) == setback.situation));
+        setbacks.retain(|name, setback| streams.get(name).is_some_and(|stream| mender.situation(stream) == setback.situation));
         mender.setbacks = setbacks;
         let is_due = |name: &StreamName| mender.setbacks.get(name).is_none_or(|setback| now.since(setback.at) >= setback.pause);
-        let Some((name, stream)) = self.streams.iter().find(|(name, stream)| stream.is_damaged() && is_due(name)) else { return };
+        let Some((name, stream)) = streams.iter().find(|(name, stream)| stream.is_damaged() && is_due(name)) else { return };
         let clone = stream.clone();
-        mender.running = Some((name.clone(), mender.situation(stream), start_job(&jobs.files, |files| clone.mend(files))));
+        mender.running = Some((name.clone(), mender.situation(stream), start_job(&self.files, |files| clone.mend(files))));
     }
 
-    fn finish_mending(&mut self, jobs: &mut FileJobs, now: Time) {
-        let mender = &mut jobs.mender;
+    fn finish_mending(&mut self, streams: &mut StreamMap, now: Time) {
+        let mender = &mut self.mender;
         let Some((name, situation, outcome)) = mender.running.take_if(|(_, _, outcome)| outcome.get().is_some()) else { return };
-        let Some(stream) = self.streams.get_mut(&name) else { return };
+        let Some(stream) = streams.get_mut(&name) else { return };
         let former = mender.setbacks.remove(&name);
         match mender.apply(stream, outcome.wait()) {
-            Ok(()) => jobs.is_outdated = true,
+            Ok(()) => self.is_outdated = true,
             Err(obstacle) => {
                 let max_pause =
-                    if stream.records.missing.may_return() && !jobs.is_fault_lasting { MAX_PAUSE_BEFORE_LOSS } else { MAX_PAUSE };
+                    if stream.records.missing.may_return() && !self.is_fault_lasting { MAX_PAUSE_BEFORE_LOSS } else { MAX_PAUSE };
                 let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(max_pause));
                 mender.setbacks.insert(name, Setback { at: now, pause, situation, obstacle });
             }
@@ -123,21 +136,17 @@ impl RegionState {
 
     /// Mends a clone that continues without the other voters, and takes the records that it misses as lost. It waits for the disk. Returns
     /// whether something has changed.
-    pub fn mend_alone(&mut self) -> bool {
-        let names = self.stream_names();
-        if let Some(jobs) = &self.jobs {
-            self.suspect_damaged_files(jobs);
-        }
-        let Some(jobs) = &mut self.jobs else { return false };
-        jobs.mender.may_miss_records |= self.is_paced;
+    pub(crate) fn mend_alone(&mut self, streams: &mut StreamMap, rules: Rules) -> bool {
+        self.suspect_damaged_files(streams);
+        self.mender.may_miss_records |= rules >= Rules::Paced;
         let mut has_changed = false;
-        for name in names {
-            let stream = &mut self.streams[&name];
+        for name in streams.names() {
+            let stream = &mut streams[&name];
             loop {
                 has_changed |= !stream.records.missing.revisions.is_subset(&stream.records.lost);
                 stream.records.lost.add(&stream.records.missing.revisions);
-                let step = stream.clone().mend(&*jobs.files);
-                if jobs.mender.apply(stream, &step).is_err() {
+                let step = stream.clone().mend(&*self.files);
+                if self.mender.apply(stream, &step).is_err() {
                     break;
                 }
                 has_changed = true;

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use hivemind_types::time::Time;
 
-use super::{Failure, FileJobs, MapName, Outcome, start_job};
-use crate::store::{AnyMap, DISK_RESERVE, FileId, Merge, Part, most_wasteful};
-use crate::{RegionState, StreamName};
+use super::{Failure, FileJobs, Outcome, start_job};
+use crate::model::StreamName;
+use crate::storage::{AnyMap, DISK_RESERVE, FileId, Merge, Part, most_wasteful};
+use crate::stream::map::{MapName, StreamMap};
 
 #[derive(Clone, Default)]
 pub(super) struct Merges {
@@ -50,43 +51,41 @@ impl FileJobs {
         let Choice { inputs, has_filters, .. } = choice.clone();
         self.merges.running = Some((choice, start_job(&self.files, move |files| Merge::run(inputs, has_filters, files))));
     }
-}
 
-impl RegionState {
-    pub(super) fn finish_merge(&mut self, jobs: &mut FileJobs, now: Time) {
-        let Some((choice, outcome)) = jobs.merges.running.take_if(|(_, outcome)| outcome.get().is_some()) else { return };
-        if let (Ok(merge), Some(map)) = (outcome.wait(), self.map_mut(&choice.map)) {
+    pub(super) fn finish_merge(&mut self, streams: &mut StreamMap, now: Time) {
+        let Some((choice, outcome)) = self.merges.running.take_if(|(_, outcome)| outcome.get().is_some()) else { return };
+        if let (Ok(merge), Some(map)) = (outcome.wait(), streams.map_mut(&choice.map)) {
             map.finish_merge(merge);
         }
         // A file that cannot be read is mended, and has a problem of its own.
         let error = outcome.wait().as_ref().err().filter(|_| !choice.inputs.iter().any(Part::is_suspect));
-        jobs.merges.failure = Failure(error.map(|error| (error.clone(), now)));
+        self.merges.failure = Failure(error.map(|error| (error.clone(), now)));
     }
 
-    pub(super) fn start_merge(&self, jobs: &mut FileJobs, now: Time) {
-        jobs.merge(now, |jobs| self.merge_for_searches(jobs, |_| true).or_else(|| self.merge_for_removed(jobs)));
+    pub(super) fn start_merge(&mut self, streams: &StreamMap, now: Time) {
+        self.merge(now, |jobs| jobs.merge_for_searches(streams, |_| true).or_else(|| jobs.merge_for_removed(streams)));
     }
 
-    pub(super) fn start_index_merge(&self, jobs: &mut FileJobs, now: Time) {
-        jobs.merge(now, |jobs| self.merge_for_searches(jobs, |map| map.has_filters()));
+    pub(super) fn start_index_merge(&mut self, streams: &StreamMap, now: Time) {
+        self.merge(now, |jobs| jobs.merge_for_searches(streams, |map| map.has_filters()));
     }
 
-    fn merge_for_searches(&self, jobs: &FileJobs, may_merge: impl Fn(&dyn AnyMap) -> bool) -> Option<Choice> {
-        let candidates = self.maps().filter(|(_, map)| may_merge(*map)).map(|map| (map, map.1.choose_merge(jobs.files.sizes())));
-        let fits = |inputs: &[Part]| inputs.iter().map(Part::bytes).sum::<u64>() < jobs.files.room_with_reserve();
+    fn merge_for_searches(&self, streams: &StreamMap, may_merge: impl Fn(&dyn AnyMap) -> bool) -> Option<Choice> {
+        let candidates = streams.maps().filter(|(_, map)| may_merge(*map)).map(|map| (map, map.1.choose_merge(self.files.sizes())));
+        let fits = |inputs: &[Part]| inputs.iter().map(Part::bytes).sum::<u64>() < self.files.room_with_reserve();
         let possible = candidates.filter(|(_, inputs)| !inputs.is_empty() && fits(inputs) && !inputs.iter().any(Part::is_suspect));
         possible.max_by_key(|(_, inputs)| inputs.len()).map(|(map, inputs)| Choice::new(map, inputs))
     }
 
-    fn merge_for_removed(&self, jobs: &FileJobs) -> Option<Choice> {
-        let room = jobs.files.room_with_reserve();
-        let mut parts = self
+    fn merge_for_removed(&self, streams: &StreamMap) -> Option<Choice> {
+        let room = self.files.room_with_reserve();
+        let mut parts = streams
             .maps()
             .flat_map(|map| map.1.parts().iter().map(move |part| (map, part)))
             .filter(|(_, part)| !part.is_suspect() && part.bytes() < room);
-        let (map, part) = if !jobs.merges.to_erase.is_empty() {
-            parts.find(|(_, part)| part.has_removed() && jobs.merges.to_erase.contains(&part.id()))?
-        } else if jobs.files.room() < DISK_RESERVE as i64 / 4 {
+        let (map, part) = if !self.merges.to_erase.is_empty() {
+            parts.find(|(_, part)| part.has_removed() && self.merges.to_erase.contains(&part.id()))?
+        } else if self.files.room() < DISK_RESERVE as i64 / 4 {
             most_wasteful(parts)?
         } else {
             return None;
@@ -95,27 +94,27 @@ impl RegionState {
     }
 
     /// Has the files erased that may have purged values. After that, the snapshot and the log must follow.
-    pub(super) fn tend_purges(&mut self, jobs: &mut FileJobs) {
-        let merges = &mut jobs.merges;
+    pub(super) fn tend_purges(&mut self, streams: &mut StreamMap) {
+        let merges = &mut self.merges;
         if !merges.to_erase.is_empty() {
             merges.to_erase =
-                self.parts().filter(|part| part.has_removed()).map(Part::id).filter(|id| merges.to_erase.contains(id)).collect();
-            jobs.is_outdated |= merges.to_erase.is_empty();
+                streams.parts().filter(|part| part.has_removed()).map(Part::id).filter(|id| merges.to_erase.contains(id)).collect();
+            self.is_outdated |= merges.to_erase.is_empty();
         }
         // A job that runs may be writing the values to another file.
-        if !jobs.merges.to_erase.is_empty() || !jobs.is_idle() {
+        if !self.merges.to_erase.is_empty() || !self.is_idle() {
             return;
         }
-        for (name, purges) in std::mem::take(&mut jobs.merges.purges) {
-            if let Some(stream) = self.streams.get_mut(&name) {
+        for (name, purges) in std::mem::take(&mut self.merges.purges) {
+            if let Some(stream) = streams.get_mut(&name) {
                 stream.erased = purges.min(stream.purges);
             }
-            jobs.is_outdated = true;
+            self.is_outdated = true;
         }
-        for (name, stream) in self.streams.iter().filter(|(_, stream)| stream.erased < stream.purges) {
+        for (name, stream) in streams.iter().filter(|(_, stream)| stream.erased < stream.purges) {
             // The limits may have removed older values of the key, which no index names any more.
-            jobs.merges.to_erase.extend(stream.records.map.parts().iter().filter(|part| part.has_removed()).map(Part::id));
-            jobs.merges.purges.push((name.clone(), stream.purges));
+            self.merges.to_erase.extend(stream.records.map.parts().iter().filter(|part| part.has_removed()).map(Part::id));
+            self.merges.purges.push((name.clone(), stream.purges));
         }
     }
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use hivemind_types::time::Time;
 
 use super::{FileJobs, Outcome, start_job};
-use crate::RegionState;
-use crate::store::{File, FileId, FileReader, Files, Part};
+use crate::storage::{File, FileId, FileReader, Files, Part};
+use crate::stream::map::StreamMap;
 
 /// Each file is verified about this often, but no two within [`MIN_PAUSE`].
 const INTERVAL: Duration = Duration::from_hours(24);
@@ -78,13 +78,13 @@ impl Verifier {
     }
 }
 
-impl RegionState {
-    pub(super) fn tend_verification(&self, jobs: &mut FileJobs, now: Time) {
+impl FileJobs {
+    pub(super) fn tend_verification(&mut self, streams: &StreamMap, now: Time) {
         // A file that still has removed records at its turn is written again. This limits how long they stay on the disk.
-        if let Some(id) = jobs.verifier.tend(&jobs.files, || self.parts().filter_map(Part::handle).cloned().collect(), now)
-            && self.parts().any(|part| part.id() == id && part.has_removed())
+        if let Some(id) = self.verifier.tend(&self.files, || streams.parts().filter_map(Part::handle).cloned().collect(), now)
+            && streams.parts().any(|part| part.id() == id && part.has_removed())
         {
-            jobs.merges.to_erase.insert(id);
+            self.merges.to_erase.insert(id);
         }
     }
 }

@@ -8,12 +8,16 @@ use std::sync::Arc;
 
 use hivemind_types::time::Time;
 
-use super::{Answer, Answered, Asked, Content, FIRST_PAGE_BYTES, MAX_PAGE_BYTES, MEMORY_FACTOR, Question, wanted_records};
+use super::pages::{FIRST_PAGE_BYTES, MEMORY_FACTOR, has_flush_backlog, wanted_records};
 use crate::file_jobs::{FileJobs, Obstacle, Outcome, start_job};
-use crate::record_map::revisions_of;
-use crate::store::{AnyMap as _, FileBacked as _, FileError, FileId, Files, Part, ReadError};
+use crate::handlers::voters::{Answer, Answered, Asked, Content, MAX_PAGE_BYTES, Question};
+use crate::model::{Revision, RevisionSet, StreamName};
+use crate::region::file_backed::FileBacked as _;
+use crate::region::state::RegionState;
+use crate::storage::{AnyMap as _, FileError, FileId, Files, Part, ReadError};
 use crate::stream::Stream;
-use crate::{RegionState, Revision, RevisionSet, StreamName};
+use crate::stream::map::StreamMap;
+use crate::stream::record_map::revisions_of;
 
 /// How a voter can get to the state of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,9 +36,9 @@ impl Plan {
     pub fn new(own: &RegionState, newer: &RegionState, can_catch_up: bool) -> Plan {
         let mut misses_older = false;
         let mut misses_newer = false;
-        for (name, stream) in &newer.streams {
+        for (name, stream) in newer.data.streams.iter() {
             let missing = &stream.records.missing.revisions;
-            let last = own.streams.get(name).map_or(Revision(0), |own| own.last);
+            let last = own.data.streams.get(name).map_or(Revision(0), |own| own.last);
             if !missing.is_subset(&stream.records.lost) {
                 return Plan::Wait;
             }
@@ -42,7 +46,7 @@ impl Plan {
             misses_newer |= missing.overlaps(last.next()..=Revision::MAX);
         }
         let is_useful = misses_older || !(own.file_ids().is_empty() || newer.file_ids().is_empty());
-        let is_earlier = own.skipped == newer.skipped && own.revision <= newer.revision;
+        let is_earlier = own.data.streams.revisions.lead_to(&newer.data.streams.revisions);
         if can_catch_up && is_useful && is_earlier && !misses_newer {
             Plan::Records
         } else if misses_older {
@@ -81,8 +85,9 @@ const FIRST_STAGE: Stage = Stage::ListRemovals { first: Revision(0) };
 
 /// A state on its way to that of a snapshot.
 pub struct CatchUp {
-    files: Arc<dyn Files>,
-    own: RegionState,
+    /// Only their maps are valid. All else comes from `newer`.
+    own: StreamMap,
+    jobs: FileJobs,
     newer: RegionState,
     /// The streams that are not complete, the current one last.
     streams: Vec<StreamName>,
@@ -106,8 +111,8 @@ impl CatchUp {
     /// Begins with the state of the replica. The [`Plan`] must allow it.
     pub fn new(own: &RegionState, newer: RegionState, files: &Arc<dyn Files>) -> Self {
         let mut catch_up = CatchUp {
-            files: Arc::clone(files),
-            own: own.clone(),
+            own: StreamMap::clone(&own.data.streams),
+            jobs: FileJobs::new(files),
             newer: RegionState::new(),
             streams: Vec::new(),
             stage: FIRST_STAGE,
@@ -126,9 +131,9 @@ impl CatchUp {
 
     /// Continues towards another snapshot, which is not older than the last one. What has arrived stays.
     pub fn aim_at(&mut self, newer: RegionState) {
-        let mut former = std::mem::take(&mut self.own.streams);
-        self.expected_bytes = self.fetched_bytes + newer.memory();
-        for (name, target) in &newer.streams {
+        let mut former = std::mem::take(&mut self.own);
+        self.expected_bytes = self.fetched_bytes + newer.data.streams.memory();
+        for (name, target) in newer.data.streams.iter() {
             let kept = former.remove(name).filter(|own| own.config.is_table == target.config.is_table && own.last <= target.last);
             let mut stream = kept.unwrap_or_else(|| Stream::new(target.config, Revision(0), true));
             // A log that gives up the newest record of a subject indexes the one before it.
@@ -140,14 +145,13 @@ impl CatchUp {
             stream.begin_catch_up(target);
             let new_files = target.records.map.parts().iter().filter(|part| *revisions_of(part).end() > stream.last);
             self.expected_bytes += new_files.map(Part::bytes).sum::<u64>();
-            self.own.streams.insert(name.clone(), stream);
+            self.own.insert(name.clone(), stream);
         }
         let deleted = former.values().flat_map(|stream| stream.records.map.parts());
         self.obsolete.extend(deleted.map(Part::id));
-        self.own.jobs = Some(FileJobs::new(&self.files));
-        self.own.sessions.clone_from(&newer.sessions);
-        self.own.allow_repairs();
-        self.streams = newer.stream_names();
+        self.jobs = FileJobs::new(&self.jobs.files);
+        self.jobs.allow_repairs(newer.data.streams.rules());
+        self.streams = newer.data.streams.names();
         self.newer = newer;
         self.stage = FIRST_STAGE;
         self.absent = RevisionSet::default();
@@ -164,20 +168,16 @@ impl CatchUp {
     pub fn failure(&self) -> Option<FileError> {
         let no_room =
             || self.lacks_room().then(|| FileError::Failed("the disk has no room for the records that this host has missed".into()));
-        self.own.failure().cloned().or_else(no_room)
+        self.jobs.failure().cloned().or_else(no_room)
     }
 
     fn lacks_room(&self) -> bool {
-        self.files.room_with_reserve() < MEMORY_FACTOR * self.files.sizes().memory_bytes
+        self.jobs.files.room_with_reserve() < MEMORY_FACTOR * self.jobs.files.sizes().memory_bytes
     }
 
     /// If room is short, the files of the replica that can go before the new state is whole: the region has removed all their records.
     pub fn take_obsolete_files(&mut self) -> Vec<FileId> {
-        if self.files.room() < 0 || self.failure().is_some() { std::mem::take(&mut self.obsolete) } else { Vec::new() }
-    }
-
-    fn is_idle(&self) -> bool {
-        self.own.jobs.as_ref().is_none_or(|jobs| jobs.is_idle())
+        if self.jobs.files.room() < 0 || self.failure().is_some() { std::mem::take(&mut self.obsolete) } else { Vec::new() }
     }
 
     /// Call this at each tick unless a question is open, and after each answer.
@@ -185,18 +185,18 @@ impl CatchUp {
         if !self.finish_job() {
             return CatchUpStep::Wait;
         }
-        self.own.tend_unfinished(now);
+        self.jobs.tend_unfinished(&mut self.own, now);
         while let Some(name) = self.streams.last().cloned() {
             if let Some(step) = self.advance(name) {
                 return step;
             }
         }
-        if !self.is_idle() {
+        if !self.jobs.is_idle() {
             return CatchUpStep::Wait;
         }
         let mut done = self.newer.clone();
-        for (name, own) in &self.own.streams {
-            done.streams[name].take_maps(own.clone());
+        for (name, own) in self.own.iter() {
+            done.data.streams.uncounted_mut()[name].take_maps(own.clone());
         }
         CatchUpStep::Done(Box::new(done))
     }
@@ -205,7 +205,7 @@ impl CatchUp {
     fn finish_job(&mut self) -> bool {
         let Some(outcome) = self.job.take_if(|outcome| outcome.get().is_some()) else { return self.job.is_none() };
         let (Ok((changed, is_indexed)), Some(name)) = (outcome.wait(), self.streams.last()) else { return true };
-        let stream = &mut self.own.streams[name];
+        let stream = &mut self.own[name];
         let former = std::mem::replace(stream, changed.clone());
         if let Stage::Remove { .. } = self.stage {
             let is_gone = |part: &&Part| !changed.records.map.parts().iter().any(|kept| kept.is_same(part));
@@ -227,17 +227,17 @@ impl CatchUp {
         name: &StreamName,
         change: impl FnOnce(&mut Stream, &dyn Files) -> Result<bool, ReadError> + Send + 'static,
     ) -> CatchUpStep {
-        if self.is_idle() {
-            let mut stream = self.own.streams[name].clone();
-            self.job = Some(start_job(&self.files, move |files| change(&mut stream, files).map(|is_indexed| (stream, is_indexed))));
+        if self.jobs.is_idle() {
+            let mut stream = self.own[name].clone();
+            self.job = Some(start_job(&self.jobs.files, move |files| change(&mut stream, files).map(|is_indexed| (stream, is_indexed))));
         }
         CatchUpStep::Wait
     }
 
     /// `None`: it has only moved to the next stage.
     fn advance(&mut self, name: StreamName) -> Option<CatchUpStep> {
-        let stream = &self.own.streams[&name];
-        let target = &self.newer.streams[&name];
+        let stream = &self.own[&name];
+        let target = &self.newer.data.streams[&name];
         let missing = stream.records.missing.revisions.without(&stream.records.lost);
         self.is_refilling = false;
         let content = match self.stage {
@@ -249,7 +249,7 @@ impl CatchUp {
                 let absent = self.absent.clone();
                 return Some(self.start_job(&name, move |stream, _| stream.remove_absent(&absent, kept)));
             }
-            _ if self.own.has_flush_backlog() => return Some(CatchUpStep::Wait),
+            _ if has_flush_backlog(&self.own, Some(&self.jobs)) => return Some(CatchUpStep::Wait),
             _ if !missing.is_empty() => {
                 self.is_refilling = true;
                 wanted_records(&missing)
@@ -258,7 +258,7 @@ impl CatchUp {
                 return Some(self.start_job(&name, |stream, files| stream.reindex(files).map(|()| true)));
             }
             _ if stream.suspect_files().next().is_some() => {
-                let obstacle = self.own.jobs.as_ref().and_then(|jobs| jobs.mender.obstacle(&name));
+                let obstacle = self.jobs.mender.obstacle(&name);
                 return Some(if obstacle == Some(&Obstacle::NotDerivable) { CatchUpStep::Mismatch } else { CatchUpStep::Wait });
             }
             Stage::LastEnds { after } if after >= target.last || !target.config.is_table => return self.enter(Stage::NewRecords),
@@ -288,7 +288,7 @@ impl CatchUp {
         let Some(name) = self.streams.last() else { return };
         self.fetched_bytes += answer.record_bytes();
         self.page_bytes = (2 * self.page_bytes).min(MAX_PAGE_BYTES);
-        let mut stream = self.own.streams[name].clone();
+        let mut stream = self.own[name].clone();
         let next = match (answer.0, &self.stage) {
             (Answered::Records(page), stage) if self.is_refilling => {
                 let absent = page.covered.without(&page.records.iter().map(|(record, _)| record.revision).collect());
@@ -312,7 +312,7 @@ impl CatchUp {
         // After an error, the page is asked for again when the damaged file is mended.
         if let Ok(stage) = next {
             self.stage = stage;
-            self.own.streams.insert(name.clone(), stream);
+            self.own.insert(name.clone(), stream);
         }
     }
 }

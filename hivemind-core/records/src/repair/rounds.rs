@@ -6,11 +6,13 @@ use std::time::Duration;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 
-use super::{Answer, Answered, Asked, FIRST_PAGE_BYTES, MAX_PAGE_BYTES, Question, wanted_records};
+use super::pages::{FIRST_PAGE_BYTES, has_flush_backlog, wanted_records};
 use crate::file_jobs::Obstacle;
-use crate::later::{self, LaterCommand};
+use crate::handlers::voters::{Answer, Answered, Asked, MAX_PAGE_BYTES, Question};
+use crate::model::{Revision, RevisionSet, StreamName};
+use crate::region::state::RegionState;
+use crate::request::later::{self, LaterCommand};
 use crate::stream::{RecordPage, Stream};
-use crate::{RegionState, Revision, RevisionSet, StreamName};
 
 /// The time between two rounds.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -91,19 +93,6 @@ pub struct Repair {
     fetched_bytes: u64,
 }
 
-impl RegionState {
-    fn missing_revisions(&self) -> MissingRevisions {
-        let damaged = self.streams.iter().filter(|(_, stream)| !stream.records.missing.revisions.is_empty());
-        damaged.map(|(name, stream)| (name.clone(), stream.records.missing.revisions.clone())).collect()
-    }
-
-    /// Whether only the whole state of another voter can help: an index is damaged that does not follow from the records.
-    fn is_beyond_repair(&self) -> bool {
-        let is_underivable = |name| self.jobs.as_ref().is_some_and(|jobs| jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable));
-        self.streams.iter().any(|(name, stream)| stream.records.missing.count == 0 && is_underivable(name))
-    }
-}
-
 impl Repair {
     /// The next question, and its receiver. Call this at each tick, and after each answer. `voters` are the other voters and learners.
     pub fn poll(&mut self, region: &mut RegionState, voters: &BTreeSet<NodeId>, situation: Situation) -> Option<(NodeId, Question)> {
@@ -115,11 +104,11 @@ impl Repair {
             return None;
         }
         for (name, (_, absent)) in self.absent_later.extract_if(.., |_, (position, _)| *position <= situation.position) {
-            if let Some(stream) = region.streams.get_mut(&name) {
+            if let Some(stream) = region.data.streams.uncounted_mut().get_mut(&name) {
                 stream.records.missing.rule_out(&absent);
             }
         }
-        let missing = region.missing_revisions();
+        let missing = missing_revisions(region);
         self.conditions.retain(|voter, _| voters.contains(voter));
         self.silent = voters.iter().filter(|voter| !self.conditions.contains_key(voter)).copied().collect();
         if let Some(jobs) = &mut region.jobs {
@@ -129,7 +118,7 @@ impl Repair {
             self.begin_round(&missing, voters, situation);
         }
         // The disk sets the pace.
-        if !missing.is_empty() && region.has_flush_backlog() {
+        if !missing.is_empty() && has_flush_backlog(&region.data.streams, region.jobs.as_deref()) {
             return None;
         }
         self.next_question(missing, situation.now)
@@ -217,7 +206,7 @@ impl Repair {
                 if now.since(asked_at) < FAST_PAGE {
                     self.page_bytes = (2 * self.page_bytes).clamp(FIRST_PAGE_BYTES, MAX_PAGE_BYTES);
                 }
-                let Some(stream) = region.streams.get_mut(&name) else { return };
+                let Some(stream) = region.data.streams.uncounted_mut().get_mut(&name) else { return };
                 let is_current = self.known.as_ref().is_some_and(|(_, found)| position >= found.position);
                 let before = stream.records.missing.count;
                 let (absent, is_uncertain) = take_page(stream, page, is_current, takes_outdated);
@@ -250,7 +239,7 @@ impl Repair {
 
     /// The voters that can go on where this replica cannot. One of them should lead.
     pub fn voters_ahead(&self, region: &RegionState, situation: Situation) -> impl Iterator<Item = NodeId> {
-        let is_beyond_repair = !self.conditions.is_empty() && region.is_beyond_repair();
+        let is_beyond_repair = !self.conditions.is_empty() && is_beyond_repair(region);
         let is_ahead =
             move |voter: &Condition| (situation.is_stalled && voter.position > situation.position) || (is_beyond_repair && voter.is_whole);
         self.conditions.iter().filter(move |(_, condition)| is_ahead(condition)).map(|(voter, _)| *voter)
@@ -258,7 +247,7 @@ impl Repair {
 
     /// Whether this replica must skip to the state of the leader. The others may have removed the very record that it needs.
     pub fn needs_state_of(&self, leader: NodeId, region: &RegionState, situation: Situation) -> bool {
-        self.voters_ahead(region, situation).any(|voter| voter == leader) && (self.is_exhausted || region.is_beyond_repair())
+        self.voters_ahead(region, situation).any(|voter| voter == leader) && (self.is_exhausted || is_beyond_repair(region))
     }
 
     /// The command that the leader must propose, because records are on no voter, or are back.
@@ -272,13 +261,13 @@ impl Repair {
             return None;
         }
         let mut changes = Vec::new();
-        for (name, stream) in &region.streams {
+        for (name, stream) in region.data.streams.iter() {
             let missing = &stream.records.missing.revisions;
             let mut lost = stream.records.lost.clone();
             if !situation.is_stalled {
                 lost = lost.without(&lost.without(missing));
             }
-            if has_waited && !region.awaits_disk(stream) && self.nowhere.as_ref().and_then(|nowhere| nowhere.get(name)) == Some(missing) {
+            if has_waited && !awaits_disk(region, stream) && self.nowhere.as_ref().and_then(|nowhere| nowhere.get(name)) == Some(missing) {
                 lost.add(missing);
             }
             if lost != stream.records.lost && !stream.has_suspect_records() {
@@ -291,9 +280,9 @@ impl Repair {
     /// Whether a stall can have no other cause than records that are on no voter. Otherwise, another voter may still pass the entry.
     fn is_only_loss_left(&self, region: &RegionState) -> bool {
         let is_in_repair = |stream: &Stream| {
-            stream.has_suspect_records() || region.awaits_disk(stream) || (stream.is_damaged() && stream.records.missing.count == 0)
+            stream.has_suspect_records() || awaits_disk(region, stream) || (stream.is_damaged() && stream.records.missing.count == 0)
         };
-        self.is_exhausted && self.nowhere == Some(region.missing_revisions()) && !region.streams.values().any(is_in_repair)
+        self.is_exhausted && self.nowhere == Some(missing_revisions(region)) && !region.data.streams.values().any(is_in_repair)
     }
 }
 
@@ -319,4 +308,19 @@ fn take_page(stream: &mut Stream, page: RecordPage, is_current: bool, takes_outd
     stream.refill(wanted);
     let is_open = offered.ranges().any(|range| stream.records.missing.revisions.overlaps(range));
     (page.covered.without(&offered), page.is_uncertain || is_open)
+}
+
+fn missing_revisions(region: &RegionState) -> MissingRevisions {
+    let damaged = region.data.streams.iter().filter(|(_, stream)| !stream.records.missing.revisions.is_empty());
+    damaged.map(|(name, stream)| (name.clone(), stream.records.missing.revisions.clone())).collect()
+}
+
+/// Whether only the whole state of another voter can help: an index is damaged that does not follow from the records.
+fn is_beyond_repair(region: &RegionState) -> bool {
+    let is_underivable = |name| region.jobs.as_ref().is_some_and(|jobs| jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable));
+    region.data.streams.iter().any(|(name, stream)| stream.records.missing.count == 0 && is_underivable(name))
+}
+
+fn awaits_disk(region: &RegionState, stream: &Stream) -> bool {
+    region.jobs.as_ref().is_some_and(|jobs| jobs.awaits_disk(stream))
 }

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::Stream;
+use super::history::{History, Replaced};
 use super::lifetimes::Lifetimes;
-use super::{RecordPage, Stream};
-use crate::error::unless_lost;
-use crate::history::{History, Replaced};
-use crate::store::{AnyMap, Map, ReadError};
-use crate::{Revision, RevisionSet};
+use super::refill::RecordPage;
+use crate::model::{Revision, RevisionSet};
+use crate::request::error::unless_lost;
+use crate::storage::{AnyMap, Map, ReadError};
 
 /// About the size of one revision in a page, in bytes.
 const ITEM_BYTES: u64 = 32;

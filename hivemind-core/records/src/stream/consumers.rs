@@ -6,13 +6,10 @@ use std::sync::Arc;
 use hivemind_types::time::Timestamp;
 
 use super::Stream;
-use crate::config::ConsumerConfig;
-use crate::consumer::{Consumer, ConsumerScan, ConsumerStatus, DeliveryLimits, Source};
-use crate::delivery::{Delivery, Settlement};
-use crate::error::{Fault, RegionError};
-use crate::names::{StreamName, Subject};
-use crate::record::{ReadStart, Revision};
-use crate::store::ReadError;
+use super::consumer::{Consumer, DeliveryLimits, Source};
+use crate::model::{ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, ReadStart, Revision, Settlement, StreamName, Subject};
+use crate::request::error::{Fault, RegionError};
+use crate::storage::ReadError;
 
 /// The maximum number of consumers of a stream.
 const MAX_CONSUMERS: usize = 10_000;

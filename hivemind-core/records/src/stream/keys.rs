@@ -9,12 +9,10 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use super::Stream;
-use crate::attributes::{Attributes, Entry, SessionId};
-use crate::error::unless_lost;
-use crate::names::{PROTECTED, SubjectError};
-use crate::store::ReadError;
-use crate::stored::Newest;
-use crate::{Record, Revision, Subject};
+use super::stored::Newest;
+use crate::model::{Attributes, Entry, PROTECTED, Record, Revision, SessionId, Subject, SubjectError};
+use crate::request::error::unless_lost;
+use crate::storage::ReadError;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct KeyState {
@@ -26,7 +24,7 @@ pub(crate) struct KeyState {
     delays: OrdMap<Subject, u64>,
     /// The latest of these times.
     delays_end: u64,
-    /// The [protected](crate::protection) paths. Sorted.
+    /// The [protected](crate::request::protection) paths. Sorted.
     pub(crate) protected: Arc<Vec<String>>,
     /// The last change of `protected`. A reader before it gets a gap, because it may see other keys now.
     pub(crate) protected_since: Revision,

@@ -4,8 +4,8 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use hivemind_types::time::Timestamp;
 
-use crate::record::Revision;
-use crate::store::{AnyMap, Body, FileError, Key, Map, Value};
+use crate::model::Revision;
+use crate::storage::{AnyMap, Body, FileError, Key, Map, Value};
 
 /// The end of a lifetime, without the pauses so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

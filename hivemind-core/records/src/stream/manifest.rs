@@ -4,10 +4,10 @@ use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Stream;
-use crate::RevisionSet;
-use crate::history::Amount;
-use crate::record_map::Missing;
-use crate::store::{AnyMap, MapHead, Part, PartHead};
+use super::history::Amount;
+use super::record_map::Missing;
+use crate::model::RevisionSet;
+use crate::storage::{AnyMap, MapHead, Part, PartHead};
 
 /// The number of maps of a stream.
 const MAPS: usize = 6;

@@ -1,7 +1,7 @@
 //! What a node can do about the damaged files of a stream without other voters.
 //!
 //! It saves the readable entries in new files. The indexes follow from the records, so it fills their gaps itself. Records that it cannot read
-//! become [missing](crate::record_map::Missing).
+//! become [missing](crate::stream::record_map::Missing).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
@@ -9,12 +9,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use super::Stream;
-use crate::attributes::Attributes;
-use crate::history::Replaced;
-use crate::record_map::revisions_of;
-use crate::store::{AnyMap, FileError, FileReader, Files, Key, KeyRange, Merge, Part, ReadError, Rescue, fill_gaps};
-use crate::stored::{Newest, StoredRecord};
-use crate::{Revision, RevisionSet, Subject};
+use super::history::Replaced;
+use super::record_map::revisions_of;
+use super::stored::{Newest, StoredRecord};
+use crate::model::{Attributes, Revision, RevisionSet, Subject};
+use crate::storage::{AnyMap, FileError, FileReader, Files, Key, KeyRange, Merge, Part, ReadError, Rescue, fill_gaps};
 
 /// The places of the indexes in [`Stream::maps`].
 const SUBJECTS: usize = 1;
@@ -99,6 +98,13 @@ impl Stream {
 
     pub(crate) fn is_damaged(&self) -> bool {
         self.records.missing.count > 0 || self.suspect_files().next().is_some()
+    }
+
+    /// Whether one of the two maps of lifetimes can still read each end.
+    #[cfg(feature = "testing")]
+    pub(crate) fn has_intact_lifetimes(&self) -> bool {
+        let intact: BTreeSet<Revision> = self.lifetimes.readable().map(|(revision, _)| revision).collect();
+        intact.len() as u64 == self.lifetimes.maps()[0].entries()
     }
 
     /// Does the next step on a clone. It may read the whole stream.

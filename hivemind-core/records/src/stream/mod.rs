@@ -1,16 +1,21 @@
 //! One stream: its records and their indexes.
 
 mod catch_up;
+pub(crate) mod consumer;
 mod consumers;
-#[cfg(feature = "testing")]
-mod inspection;
+pub(crate) mod history;
 mod keys;
 mod lifetimes;
 mod manifest;
+pub(crate) mod map;
 mod mending;
+mod pending;
+pub(crate) mod record_chunk;
+pub(crate) mod record_map;
 mod refill;
 mod retention;
 mod salvage;
+pub(crate) mod stored;
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -18,47 +23,27 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use imbl::{OrdMap, OrdSet};
-use serde::{Deserialize, Serialize};
 
-use super::MAX_BODY_BYTES;
-use super::config::StreamConfig;
-use super::consumer::Consumer;
-use super::error::{Fault, RegionError, unless_lost};
-use super::history::{DEFAULT_VERSIONS, History, HistoryHead, Replaced};
-use super::names::{PROTECTED, StreamName, Subject, SubjectFilter};
-use super::record::{NewRecord, ReadStart, Record, Revision};
-use super::store::{FileError, Map, ReadError};
-use super::stored::{Newest, StoredRecord};
-use crate::RevisionSet;
-use crate::attributes::{Attributes, Entry};
-use crate::host_queues::QueuedEvent;
-use crate::record_chunk::RecordChunk;
-use crate::record_map::Records;
+use self::consumer::Consumer;
+use self::history::{History, HistoryHead, Replaced};
+use self::lifetimes::Lifetimes;
+use self::record_chunk::RecordChunk;
+use self::record_map::Records;
+use self::stored::{Newest, StoredRecord};
+use crate::model::{
+    Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record, Revision, RevisionSet, StreamConfig,
+    StreamName, StreamStatus, Subject, SubjectFilter,
+};
+use crate::request::error::{Fault, RegionError, unless_lost};
+use crate::request::queue::QueuedEvent;
+use crate::request::subject_limits::check_short;
+use crate::storage::{FileError, Map, ReadError};
+
 pub(crate) use catch_up::{EndPage, RemovalPage};
 pub(crate) use keys::KeyState;
-use lifetimes::Lifetimes;
 pub(crate) use manifest::{LocalState, StreamManifest};
 pub(crate) use mending::{Mending, MendingError};
 pub(crate) use refill::RecordPage;
-
-/// The state of a stream.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StreamStatus {
-    /// Its name.
-    pub name: StreamName,
-    /// Its settings.
-    pub config: StreamConfig,
-    /// The number of records.
-    pub records: u64,
-    /// The number of subjects that are not deleted.
-    pub subjects: u64,
-    /// The size of the records in bytes.
-    pub bytes: u64,
-    /// The last revision that was written.
-    pub last: Revision,
-    /// The number of consumers.
-    pub consumers: u64,
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Stream {
@@ -72,7 +57,7 @@ pub(crate) struct Stream {
     pub(super) history: History,
     /// The number of former versions of each key that stay beyond the limits. `None`: the default.
     pub(super) versions: Option<u32>,
-    /// See [`LaterCommand::Upgrade`](super::later::LaterCommand::Upgrade).
+    /// See [`LaterCommand::Upgrade`](crate::later::LaterCommand::Upgrade).
     pub(super) is_upgraded: bool,
     /// Whether the limits remove records in [small steps](retention).
     pub(super) is_paced: bool,
@@ -493,7 +478,7 @@ impl Stream {
 
     /// Without the feature, a stream refuses long subjects and filters, as earlier versions do.
     fn check_length(&self, text: &str) -> Result<(), RegionError> {
-        if self.is_paced { Ok(()) } else { crate::subject_limits::check_short(text, self.config.separator()) }
+        if self.is_paced { Ok(()) } else { check_short(text, self.config.separator()) }
     }
 
     pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), RegionError> {

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Stream;
-use crate::attributes::Attributes;
-use crate::store::FileError;
-use crate::stored::StoredRecord;
-use crate::{Record, Revision, RevisionSet};
+use super::stored::StoredRecord;
+use crate::model::{Attributes, Record, Revision, RevisionSet};
+use crate::storage::FileError;
 
 /// The first of the records that another voter has asked for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use hivemind_types::time::Timestamp;
 
 use super::Stream;
-use crate::error::{Fault, unless_lost};
-use crate::history::{Amount, Version};
-use crate::store::ReadError;
-use crate::{RegionError, Revision, StreamConfig, StreamName, Subject};
+use super::history::{Amount, Version};
+use crate::model::{Revision, StreamConfig, StreamName, Subject};
+use crate::request::error::{Fault, RegionError, unless_lost};
+use crate::storage::ReadError;
 
 /// The maximum number of records in a step without the feature. It is part of the released rules.
 const UNPACED_STEP: usize = 10_000;

@@ -8,13 +8,11 @@ use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 
 use super::Stream;
-use crate::attributes::Entry;
-use crate::history::Replaced;
-use crate::names::PROTECTED;
-use crate::record_map::Missing;
-use crate::store::{FileError, ReadError};
-use crate::stored::{Newest, StoredRecord};
-use crate::{Record, Revision, RevisionSet, Subject};
+use super::history::Replaced;
+use super::record_map::Missing;
+use super::stored::{Newest, StoredRecord};
+use crate::model::{Entry, PROTECTED, Record, Revision, RevisionSet, Subject};
+use crate::storage::{FileError, ReadError};
 
 impl Stream {
     /// The subjects whose newest record is lost, by its revision. It reads the whole index.

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::later::{RequestKey, Sender};
-use crate::operation::Operation;
+use crate::request::operation::Operation;
 
 fn any_command() -> impl Strategy<Value = RegionCommand> {
     let stream = || prop::sample::select(vec!["kv", "kv", "log", "log", "log", "missing", RUNS_STREAM]).prop_map(name);

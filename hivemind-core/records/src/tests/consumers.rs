@@ -1,6 +1,8 @@
 //! Consumers with one or several readers.
 
 use super::*;
+use crate::state::revisions::GENERATION_STEP;
+use crate::state::streams::MAX_CONSUMER_BYTES;
 
 impl TestRegion {
     fn create_consumer(&mut self, config: ConsumerConfig) {
@@ -243,7 +245,7 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
     for consumer in stuck.iter().flat_map(|consumer| [consumer; 2]) {
         region.apply(RegionCommand::Fetch { stream: name("log"), consumer: consumer.clone(), reader: "r".into(), settled: vec![], max: 1 });
     }
-    assert!((MAX_CONSUMER_BYTES..MAX_CONSUMER_BYTES * 5 / 4).contains(&region.region.consumer_bytes));
+    assert!((MAX_CONSUMER_BYTES..MAX_CONSUMER_BYTES * 5 / 4).contains(&consumer_bytes(&region.region)));
     assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
     assert!(matches!(region.apply(configure(name("new"))), RegionResult::Refused(RegionError::TooMany { .. })));
     assert_eq!(region.fetch(&[], 2), [(1, 1), (2, 1)]);

@@ -9,8 +9,8 @@ use hivemind_types::time::Time;
 use proptest::prelude::*;
 
 use super::*;
-use crate::store::{AnyMap, FileError, FileId, Flush, Map, Merge, Sizes};
-use crate::stored::Newest;
+use crate::storage::{AnyMap, FileError, FileId, Flush, Map, Merge, ReadError, Sizes};
+use crate::stream::stored::Newest;
 
 impl TestRegion {
     pub(super) fn with_files() -> Self {
@@ -165,7 +165,7 @@ fn no_flipped_bit_gives_a_wrong_answer() {
         for offset in (0..id.bytes).step_by(7) {
             test.files.damage(&id, offset);
             test.restart();
-            match test.region.answer_query(&mut query.clone(), false, &Access::FULL) {
+            match Reader::new(&test.region.data, &Access::FULL).answer(&mut query.clone(), false) {
                 Ok(found) => assert_eq!(found, keys),
                 Err(error) => assert_eq!(error, ReadError::File(FileError::Damaged(id))),
             }
@@ -181,7 +181,7 @@ fn damage_is_found_without_a_reader_and_stays_a_problem() {
     for (fault, restarts) in faults.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
         let mut test = TestRegion::with_files();
         test.append("kv", 0..100);
-        let newest = test.region.streams[&name("kv")].records.map.parts().last().unwrap().id();
+        let newest = test.region.data.streams[&name("kv")].records.map.parts().last().unwrap().id();
         fault(&test.files, &newest);
         for step in 0..24 * 60 {
             test.now += 60_000;
@@ -209,7 +209,7 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
     check_encoding(Format::new("region-manifest", 6_u8), |name| name != feature::RECORDS_3);
-    check_encoding(Format::new("paced-region-manifest", crate::snapshot::PACED_MANIFEST_VERSION), |_| true);
+    check_encoding(Format::new("paced-region-manifest", crate::state::snapshot::PACED_MANIFEST_VERSION), |_| true);
 }
 
 fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {

@@ -76,7 +76,7 @@ fn a_new_leader_adds_little_more_than_the_time_without_one_to_a_lifetime() {
         }
         region.now += 2_000;
         region.apply(RegionCommand::BeginTerm);
-        let table = region.region.stream(&name("kv")).unwrap();
+        let table = region.region.data.streams.find(&name("kv")).unwrap();
         let added = table.load(table.stored(&subject("a")).unwrap().unwrap()).unwrap().expires.unwrap().0 - end;
         assert!((2_000..=2_000 + max_added).contains(&added) && commands <= max_commands, "{added} ms, {commands} commands");
     }
@@ -101,7 +101,7 @@ fn the_last_changes_end_at_a_revision_and_at_a_time() {
     let before = (Timestamp(u64::MAX), Revision(u64::MAX));
     for (after, since) in [(first, Timestamp(0)), (Revision(0), Timestamp(test.now))] {
         let query = later::ChangeQuery { prefix: String::new(), streams: Vec::new(), after, since, before, limit: 10 };
-        let changes = test.region.last_changes(&query, &Access::FULL).unwrap();
+        let changes = handlers::browse::last_changes(&test.region.data.streams, &query, &Access::FULL).unwrap();
         assert_eq!(changes.records.iter().map(|(_, record)| record.subject.as_str()).collect::<Vec<_>>(), ["b"]);
     }
 }

@@ -17,8 +17,20 @@ mod streams;
 
 use std::sync::Arc;
 
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::{codec, feature};
+
 use super::*;
-use crate::store::{Files, MemoryFiles};
+use crate::access::Access;
+use crate::handlers::later_queries::answer_later_query;
+use crate::handlers::queries::Reader;
+use crate::later::LaterCommand;
+use crate::replicated_data::{GroupOutcome, ReplicatedData};
+use crate::request::operation::Rules;
+use crate::storage::{Files, MemoryFiles};
+use crate::store::FileBacked;
+use crate::stream::Stream;
 
 /// A region at a time of its log.
 struct TestRegion {
@@ -81,7 +93,7 @@ impl TestRegion {
         loop {
             let after = found.last().map(|record| record.subject.clone());
             let query = RegionQuery::Newest { stream: name(DEFAULT_TABLE), filter: select(">"), prefix: String::new(), after, limit: 2 };
-            let answer = self.region.answer_later_query(later::LaterQuery::At { revision, query }, &Access::FULL).unwrap();
+            let answer = answer_later_query(&self.region.data, later::LaterQuery::At { revision, query }, &Access::FULL).unwrap();
             let later::LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) = answer else {
                 panic!("{answer:?}")
             };
@@ -96,12 +108,12 @@ impl TestRegion {
     fn apply(&mut self, command: RegionCommand) -> RegionResult {
         match self.region.check(&codec::encode(&command), u64::MAX, &Access::FULL) {
             Err(GroupOutcome::Denied { result }) => return codec::decode::<RegionResult, 4096>(&result).expect("results decode"),
-            checked => assert!(checked.is_ok() || operation::Operation::from(command.clone()).needed_right().is_none(), "{checked:?}"),
+            checked => {
+                assert!(checked.is_ok() || request::operation::Operation::from(command.clone()).needed_right().is_none(), "{checked:?}")
+            }
         }
         let result = self.region.apply(&codec::encode(&command), Timestamp(self.now));
-        let bytes: u64 = self.region.streams.values().map(Stream::bytes).sum();
-        assert_eq!(bytes, self.region.bytes, "the size of the region is the sum of its streams");
-        assert_eq!(self.region.streams.values().map(Stream::consumer_bytes).sum::<u64>(), self.region.consumer_bytes);
+        self.region.data.streams.debug_assert_invariants();
         codec::decode::<RegionResult, 4096>(&result).expect("results decode")
     }
 
@@ -132,7 +144,7 @@ impl TestRegion {
     }
 
     fn ask(&self, mut query: RegionQuery, may_wait: bool) -> Option<RegionAnswer> {
-        self.region.answer_query(&mut query, may_wait, &Access::FULL).unwrap()
+        Reader::new(&self.region.data, &Access::FULL).answer(&mut query, may_wait).unwrap()
     }
 
     /// The records after a position as `subject=body`, and whether there is a gap.
@@ -167,9 +179,13 @@ impl TestRegion {
         let (mut progress, mut again) = (Default::default(), Vec::new());
         assert!(region.encode_part(&mut progress, usize::MAX, &mut again));
         assert!(bytes == again, "a decoded region is the same");
-        assert_eq!((region.bytes, region.consumer_bytes), (self.region.bytes, self.region.consumer_bytes));
+        assert_eq!((region.bytes(), consumer_bytes(&region)), (self.region.bytes(), consumer_bytes(&self.region)));
         self.region = region;
     }
+}
+
+fn consumer_bytes(region: &RegionState) -> u64 {
+    region.data.streams.values().map(Stream::consumer_bytes).sum()
 }
 
 fn name(text: &str) -> StreamName {

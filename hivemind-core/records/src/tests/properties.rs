@@ -138,7 +138,8 @@ impl RegionState {
     /// The records that a new reader of the consumer gets.
     fn apply_fetch(mut self) -> Vec<Delivery> {
         let fetch = RegionCommand::Fetch { stream: name(LOG), consumer: name(CONSUMER), reader: "new".into(), settled: Vec::new(), max: 1 };
-        let Some((RegionResult::Fetched { deliveries, .. }, _)) = later::decode_result(&self.apply(&codec::encode(&fetch), self.last_time))
+        let Some((RegionResult::Fetched { deliveries, .. }, _)) =
+            later::decode_result(&self.apply(&codec::encode(&fetch), self.data.last_time))
         else {
             panic!("no consumer")
         };
@@ -194,7 +195,7 @@ impl Comparison {
         let consumer = RegionQuery::ConsumerReady { stream: name(LOG), consumer: name(CONSUMER), scan: ConsumerScan::default() };
         let mut queries =
             vec![records(TABLE, "a"), records(TABLE, "b eu"), records(TABLE, ">"), records(LOG, "*"), records(LOG, "us"), consumer];
-        queries.retain_mut(|query| self.plain.region.answer_query(query, true, &Access::FULL).unwrap().is_none());
+        queries.retain_mut(|query| Reader::new(&self.plain.region.data, &Access::FULL).answer(query, true).unwrap().is_none());
         queries.into_iter().map(|query| (query.clone(), self.plain.region.topics(&query))).collect()
     }
 
@@ -206,7 +207,7 @@ impl Comparison {
         self.reloaded.files.remove_unused();
         let changes = self.plain.region.take_changes();
         for (mut query, _) in waiting.into_iter().filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic))) {
-            match self.plain.region.answer_query(&mut query, true, &Access::FULL).unwrap() {
+            match Reader::new(&self.plain.region.data, &Access::FULL).answer(&mut query, true).unwrap() {
                 None => {}
                 // Records that nobody wants wake nobody. A reader of a consumer that is not caught up passes them after its timeout.
                 Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.is_empty() => {}
@@ -244,7 +245,8 @@ impl Comparison {
                 let start = Revision(self.plain.region.revision().0.saturating_sub(back));
                 self.configure_consumer(Some(ReadStart::After(start)));
                 self.readers = Readers { start, ..Readers::default() };
-                self.wanted.retain(|revision| self.plain.region.stream(&name(LOG)).unwrap().records.get(*revision).unwrap().is_some());
+                self.wanted
+                    .retain(|revision| self.plain.region.data.streams.find(&name(LOG)).unwrap().records.get(*revision).unwrap().is_some());
             }
             Step::Wait { ms } => {
                 self.plain.wait(ms);
@@ -259,7 +261,8 @@ impl Comparison {
             Step::EndJob { place } => self.reloaded.files.run_job(place % self.reloaded.files.jobs().max(1)),
             Step::Upkeep { max_bytes } => [&mut self.plain, &mut self.reloaded].into_iter().for_each(|test| test.do_upkeep(max_bytes)),
             Step::KeepVersions { versions } => {
-                let upgraded = [&mut self.plain, &mut self.reloaded].into_iter().filter(|test| test.region.is_upgraded);
+                let upgraded =
+                    [&mut self.plain, &mut self.reloaded].into_iter().filter(|test| test.region.data.streams.rules() > Rules::First);
                 upgraded.for_each(|test| _ = test.keep_versions(TABLE, versions));
             }
         }
@@ -325,7 +328,7 @@ impl Comparison {
         self.states.insert(self.plain.region.revision(), self.table.values().copied().collect());
         for (revision, state) in self.states.iter().rev().step_by(5) {
             let found = self.plain.keys_at(*revision);
-            assert!(!self.plain.region.is_upgraded || self.reloaded.keys_at(*revision) == found);
+            assert!(self.plain.region.data.streams.rules() == Rules::First || self.reloaded.keys_at(*revision) == found);
             let found = found.map(|records| records.iter().map(|found| found.revision).collect::<Vec<_>>());
             assert!(found.as_ref().map_or(*revision < self.plain.region.revision(), |found| found == state), "{revision}: {found:?}");
         }
@@ -335,13 +338,14 @@ impl Comparison {
     fn check_limits(&self) {
         let region = &self.plain.region;
         assert_eq!(region.revision(), self.reloaded.region.revision());
-        for (name, stream) in &region.streams {
+        for (name, stream) in region.data.streams.iter() {
             let status = |region: &RegionState| {
-                region.answer_query(&mut RegionQuery::Consumers { stream: name.clone() }, false, &Access::FULL).unwrap()
+                Reader::new(&region.data, &Access::FULL).answer(&mut RegionQuery::Consumers { stream: name.clone() }, false).unwrap()
             };
             assert_eq!(status(region), status(&self.reloaded.region));
             let all = RegionQuery::Records { stream: name.clone(), filter: select(">"), from: ReadStart::Oldest, limit: 1000, wait: false };
-            let Some(RegionAnswer::Records { records, through, .. }) = region.answer_query(&mut all.clone(), false, &Access::FULL).unwrap()
+            let Some(RegionAnswer::Records { records, through, .. }) =
+                Reader::new(&region.data, &Access::FULL).answer(&mut all.clone(), false).unwrap()
             else {
                 panic!("no answer")
             };
@@ -397,8 +401,20 @@ impl Comparison {
         let now = self.plain.now;
         for Delivery { revision, attempt } in deliveries {
             assert!((1..=3).contains(&attempt) && revision > self.readers.start);
-            let about =
-                self.plain.region.stream(&name(LOG)).unwrap().records.get(revision).unwrap().expect("it exists").head.subject.clone();
+            let about = self
+                .plain
+                .region
+                .data
+                .streams
+                .find(&name(LOG))
+                .unwrap()
+                .records
+                .get(revision)
+                .unwrap()
+                .expect("it exists")
+                .head
+                .subject
+                .clone();
             for (other, held) in self.readers.held.iter().enumerate().filter(|(other, _)| *other != reader) {
                 let is_held = held.iter().any(|(_, (subject, until))| *subject == about && *until > now);
                 assert!(!is_held, "{} got {revision} about {about}, but {} has a record about it", READERS[reader], READERS[other]);
@@ -419,7 +435,7 @@ impl Comparison {
         let held = held.filter(|(_, until)| *until > self.plain.now).count();
         assert!(held <= MAX_PENDING as usize, "readers have {held} records");
         self.readers.failed.extend(failed.iter().map(|found| found.revision));
-        let stream = self.plain.region.stream(&name(LOG)).unwrap();
+        let stream = self.plain.region.data.streams.find(&name(LOG)).unwrap();
         let is_settled = |revision: &Revision| self.readers.done.contains(revision) || self.readers.failed.contains(revision);
         let passed = self.wanted.iter().copied().filter(|revision| *revision > self.readers.start && revision <= floor);
         let passed = passed.filter(|revision| *gaps == 0 || stream.records.get(*revision).unwrap().is_some());

@@ -6,9 +6,10 @@ use bytes::Bytes;
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 
-use crate::host_queues::{QueuedBatch, QueuedEvent};
+use crate::handlers::queued_writes;
 use crate::later::{self, LaterCommand};
 use crate::replicated_data::ReplicatedData as _;
+use crate::request::queue::{QueuedBatch, QueuedEvent};
 use crate::{RegionState, StreamConfig, StreamName, Subject};
 
 const DAY_MS: u64 = 86_400_000;
@@ -21,20 +22,20 @@ fn a_month_old_event_is_written_once_and_kept_from_its_arrival_also_after_a_snap
     for command in [LaterCommand::Upgrade, LaterCommand::BeginSessions, LaterCommand::BeginPacing] {
         region.apply(&later::encode(&command), now);
     }
-    region.configure_stream(log.clone(), StreamConfig::events(), true, now).unwrap();
+    region.data.streams.configure(log.clone(), StreamConfig::events(), true, now).unwrap();
     let batch = |ids: Range<u128>, needs_previous| QueuedBatch {
         needs_previous,
         events: ids.clone().map(|_| QueuedEvent::new(Subject::new("a").unwrap(), Bytes::new(), Timestamp(DAY_MS))).collect(),
         ..QueuedBatch::new(NodeName::new("ship1").unwrap(), log.clone(), "ship1".into(), ids.start)
     };
-    assert_eq!(region.write_queued(batch(12..14, true), now).unwrap(), 0, "it has overtaken the first batch");
-    assert_eq!(region.write_queued(batch(10..12, false), now).unwrap(), 2);
+    assert_eq!(queued_writes::apply(&mut region.data, batch(12..14, true), now).unwrap(), 0, "it has overtaken the first batch");
+    assert_eq!(queued_writes::apply(&mut region.data, batch(10..12, false), now).unwrap(), 2);
 
     let mut snapshot = Vec::new();
     assert!(region.encode_part(&mut None, usize::MAX, &mut snapshot));
     let mut region = RegionState::decode(&snapshot).unwrap();
-    assert_eq!(region.write_queued(batch(11..14, true), now).unwrap(), 3);
-    assert_eq!(region.write_queued(batch(10..10, false), now).unwrap(), 4);
-    let records = region.stream(&log).unwrap().exact((1..=9).map(crate::Revision)).unwrap();
+    assert_eq!(queued_writes::apply(&mut region.data, batch(11..14, true), now).unwrap(), 3);
+    assert_eq!(queued_writes::apply(&mut region.data, batch(10..10, false), now).unwrap(), 4);
+    let records = region.data.streams.find(&log).unwrap().exact((1..=9).map(crate::Revision)).unwrap();
     assert_eq!(records.iter().map(|record| record.time).collect::<Vec<_>>(), [Timestamp(DAY_MS); 4]);
 }

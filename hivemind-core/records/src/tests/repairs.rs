@@ -9,7 +9,7 @@ use hivemind_types::time::Time;
 
 use super::*;
 use crate::repair::{CatchUp, CatchUpStep, Plan, Repair, Situation};
-use crate::store::{FileId, FileReader, Part};
+use crate::storage::{FileId, FileReader, Part};
 
 const SEEDS: u64 = 12;
 
@@ -27,6 +27,7 @@ impl TestRegion {
     /// The files of the maps at these places in all streams.
     fn files_of(&self, places: std::ops::Range<usize>) -> Vec<FileId> {
         self.region
+            .data
             .streams
             .values()
             .flat_map(|stream| stream.maps()[places.clone()].to_vec())
@@ -115,7 +116,7 @@ fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng) {
                 8 => voter.write("kv", vec![NewRecord::deletion(subject(&key))]),
                 9 => voter.apply(RegionCommand::Expire),
                 _ => {
-                    let revision = voter.region.streams[&name("kv")].newest_revision(&subject(&key)).unwrap().unwrap_or_default();
+                    let revision = voter.region.data.streams[&name("kv")].newest_revision(&subject(&key)).unwrap().unwrap_or_default();
                     voter.apply(RegionCommand::Renew { stream: name("kv"), subject: subject(&key), revision, lifetime_ms })
                 }
             };
@@ -251,7 +252,7 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
     obsolete.iter().for_each(|id| behind.files.lose(id));
     behind.files.set_capacity(None);
     assert!(behind.catch_up(&mut catch_up, &mut leader, u64::MAX));
-    assert_eq!(catch_up.progress().0, leader.region.streams[&name("log")].bytes());
+    assert_eq!(catch_up.progress().0, leader.region.data.streams[&name("log")].bytes());
     assert_same(&mut behind, &mut leader, &mut Rng::new(1));
 }
 

@@ -1,7 +1,7 @@
 //! Limits work in small steps, and what they remove leaves the disk.
 
 use super::*;
-use crate::store::{FileReader, FileWriter};
+use crate::storage::{FileReader, FileWriter};
 
 const SECRET: &str = "the former password";
 
@@ -31,7 +31,7 @@ impl TestRegion {
     }
 
     fn records_in_table(&self) -> u64 {
-        self.region.streams[&name("kv")].records.len()
+        self.region.data.streams[&name("kv")].records.len()
     }
 
     fn put_batch(&mut self) {

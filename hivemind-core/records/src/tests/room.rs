@@ -27,7 +27,7 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
         let stream = format!("log{number}");
         test.create_log(&stream, StreamConfig::log(None));
         assert_eq!(fill(&mut test, &stream), records);
-        assert_eq!(test.region.stream(&name(&stream)).unwrap().status(&name(&stream)).records, records as u64);
+        assert_eq!(test.region.data.streams.find(&name(&stream)).unwrap().status(&name(&stream)).records, records as u64);
     }
     assert!(try_put(&mut test, "kv", "lock") && !try_put(&mut test, "log0", "a"));
     let consumer = RegionCommand::ConfigureConsumer { stream: name("log0"), consumer: name("c"), config: Default::default(), start: None };
@@ -50,7 +50,7 @@ fn the_history_gives_way_to_new_records_but_watchers_keep_some() {
     assert!((LIMIT * 9 / 10..=LIMIT).contains(&test.region.bytes()) && test.region.problems("global", LIMIT).is_empty());
     test.create_log("log", StreamConfig::log(None));
     assert_eq!(fill(&mut test, "log"), 1_023);
-    assert_eq!(test.region.stream(&name("kv")).unwrap().history_bytes(), LIMIT / 8);
+    assert_eq!(test.region.data.streams.find(&name("kv")).unwrap().history_bytes(), LIMIT / 8);
     test.reload();
 }
 

@@ -121,7 +121,7 @@ fn what_is_given_up_stays_protected_and_locked() {
         test.apply_later(&test.give_up_command());
     }
     test.give_up();
-    assert_eq!(test.region.streams[&name("kv")].protected().unwrap(), ["secrets"]);
+    assert_eq!(test.region.data.streams[&name("kv")].protected().unwrap(), ["secrets"]);
     assert_eq!(test.transact(&[("lock", Step::Acquire(Value::default(), other))]), Err(vec![(0, Failure::Holder(Some(holder)))]));
     let take = vec![NewRecord { expected: Some(Revision(0)), ..record("lease", "mine") }];
     assert!(matches!(test.write("kv", take.clone()), RegionResult::Refused(RegionError::Conflict { .. })));
@@ -154,7 +154,7 @@ fn a_loss_stays_a_loss_in_a_backup_and_an_older_backup_ends_it() {
         RegionResult::Written { written: 1, .. }
     ));
     assert_eq!(restored.newest("kv", "a"), [format!("a={DOOMED}")]);
-    assert!(wanted.is_empty() && !restored.region.has_unreadable_records());
+    assert!(wanted.is_empty() && !restored.region.data.streams.has_unreadable_records());
 }
 
 #[test]

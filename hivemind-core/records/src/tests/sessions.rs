@@ -28,7 +28,7 @@ impl TestRegion {
 
     fn entries(&self, prefix: &str) -> Entries {
         let query = EntryQuery { table: name("kv"), text: prefix.into(), is_prefix: true, with_values: true, after: None, at: None };
-        self.region.entries(&query, &Access::FULL).unwrap()
+        handlers::entries::read_page(&self.region.data.streams, &query, &Access::FULL).unwrap()
     }
 }
 
@@ -146,9 +146,9 @@ fn no_name_from_before_the_feature_gets_a_new_meaning() {
     test.put("kv", ".protected/db", "of a user");
     assert!(!protect(&mut test));
     test.do_upkeep(u64::MAX);
-    assert_eq!(test.region.streams[&name("kv")].protected(), Some(&[][..]));
+    assert_eq!(test.region.data.streams[&name("kv")].protected(), Some(&[][..]));
     assert!(protect(&mut test));
-    assert_eq!(test.region.streams[&name("kv")].protected(), Some(&["db".to_owned()][..]));
+    assert_eq!(test.region.data.streams[&name("kv")].protected(), Some(&["db".to_owned()][..]));
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn a_stored_mark_with_a_lifetime_or_a_session_becomes_permanent() {
     let write = RegionCommand::Write { stream: name("kv"), records, author: "test".into(), batch: None };
     test.region.apply(&codec::encode(&write), Timestamp(test.now));
     test.wait(2_000);
-    assert_eq!(test.region.streams[&name("kv")].protected().unwrap(), ["held", "timed"]);
+    assert_eq!(test.region.data.streams[&name("kv")].protected().unwrap(), ["held", "timed"]);
     assert!(test.entries("").entries.iter().all(|mark| mark.record.expires.is_none() && mark.attributes.holder.is_none()));
 }
 

@@ -75,7 +75,7 @@ fn a_log_keeps_what_its_limits_allow_and_a_late_reader_sees_the_gap() {
     assert_eq!(region.read("orders", ">", ReadStart::Oldest), (expected.0, false));
     region.wait(60_000);
     assert_eq!(region.read("orders", ">", ReadStart::Oldest), (Vec::new(), false));
-    assert_eq!(region.region.bytes, 0);
+    assert_eq!(region.region.bytes(), 0);
 }
 
 #[test]
@@ -148,12 +148,14 @@ fn a_large_removal_is_spread_over_several_commands() {
 fn a_waiting_read_is_answered_by_the_first_matching_record() {
     let mut region = TestRegion::new();
     let mut query = RegionQuery::Records { stream: name("kv"), filter: select("a/*"), from: ReadStart::Newest, limit: 10, wait: true };
-    assert_eq!(region.region.answer_query(&mut query, true, &Access::FULL).unwrap(), None);
+    assert_eq!(Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap(), None);
     let other = region.put("kv", "b", "1");
-    assert_eq!(region.region.answer_query(&mut query, true, &Access::FULL).unwrap(), None);
+    assert_eq!(Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap(), None);
     assert!(matches!(&query, RegionQuery::Records { from: ReadStart::After(seen), .. } if *seen == other), "{query:?}");
     region.put("kv", "a/1", "2");
-    let Some(RegionAnswer::Records { records, through, .. }) = region.region.answer_query(&mut query, true, &Access::FULL).unwrap() else {
+    let Some(RegionAnswer::Records { records, through, .. }) =
+        Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap()
+    else {
         panic!("no answer")
     };
     assert_eq!((records.len(), through), (1, region.region.revision()));
@@ -175,12 +177,12 @@ fn a_reader_can_wait_for_a_stream_that_does_not_exist() {
     let refused = region.ask(query.clone(), false);
     assert!(matches!(refused, Some(RegionAnswer::Refused(RegionError::NoSuchStream { .. }))), "{refused:?}");
     let topics = region.region.topics(&query);
-    assert_eq!(region.region.answer_query(&mut query, true, &Access::FULL).unwrap(), None);
+    assert_eq!(Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap(), None);
     region.region.take_changes();
     region.create_log("t", StreamConfig::table());
     assert_eq!(region.region.take_changes(), topics);
     region.put("t", "a", "1");
-    let answer = region.region.answer_query(&mut query, true, &Access::FULL).unwrap();
+    let answer = Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap();
     assert!(matches!(&answer, Some(RegionAnswer::Records { records, .. }) if records.len() == 1), "{answer:?}");
 }
 
@@ -311,13 +313,13 @@ fn a_new_stream_of_the_same_name_does_not_continue_the_old_one() {
 #[test]
 fn a_stream_above_the_limit_is_refused_until_another_one_is_deleted() {
     let mut region = TestRegion::new();
-    for number in region.region.streams.len()..MAX_STREAMS {
+    for number in region.region.data.streams.len()..MAX_STREAMS {
         region.create_log(&format!("log{number}"), StreamConfig::log(None));
     }
     let configure = |stream| RegionCommand::ConfigureStream { stream: name(stream), config: StreamConfig::log(None), is_new: false };
     let refused = region.apply(configure("more"));
     assert!(matches!(refused, RegionResult::Refused(RegionError::TooMany { limit: 1_000, .. })), "{refused:?}");
-    assert_eq!(region.region.streams.len(), MAX_STREAMS);
+    assert_eq!(region.region.data.streams.len(), MAX_STREAMS);
     region.reload();
     assert_eq!(region.apply(configure("log999")), RegionResult::Done, "an existing stream can be changed");
     assert_eq!(region.apply(RegionCommand::DeleteStream { stream: name("log999") }), RegionResult::Done);

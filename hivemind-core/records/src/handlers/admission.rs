@@ -1,0 +1,168 @@
+//! What the leader checks before it appends a command: the rights of its sender, and the room in the region.
+
+use hivemind_types::wire::codec;
+
+use super::room::Room;
+use super::stream_access::check_stream_access;
+use super::{audit, losses, protection, transaction};
+use crate::file_jobs::FileJobs;
+use crate::model::{ConsumerScan, Revision, SESSIONS_TABLE, StreamName};
+use crate::request::access::{Access, AccessError};
+use crate::request::command::RegionResult;
+use crate::request::error::{Fault, RegionError};
+use crate::request::operation::{MAX_AUTHOR_BYTES, Operation, author_of_reader};
+use crate::request::outcome::GroupOutcome;
+use crate::request::retry::RequestStep;
+use crate::request::transaction::Transaction;
+use crate::state::data::RegionData;
+
+fn denied(error: impl Into<RegionError>) -> GroupOutcome {
+    GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error.into())).into() }
+}
+
+fn check_author(author: &str, stream: &str, access: &Access<'_>) -> Result<(), GroupOutcome> {
+    access.may_act_as(author, stream).then_some(()).ok_or(GroupOutcome::Invalid)
+}
+
+fn check_name(stream: &StreamName) -> Result<(), GroupOutcome> {
+    if stream.as_str() == SESSIONS_TABLE {
+        return Err(denied(RegionError::unsuitable(stream, "only `hivemind session` changes this table")));
+    }
+    Ok(())
+}
+
+/// Checks the commands of one sender.
+pub(crate) struct Admission<'a> {
+    data: &'a RegionData,
+    jobs: Option<&'a FileJobs>,
+    room: Room<'a>,
+    access: &'a Access<'a>,
+}
+
+impl<'a> Admission<'a> {
+    /// `max_bytes` is the limit in the settings, or `u64::MAX`.
+    pub(crate) fn new(data: &'a RegionData, jobs: Option<&'a FileJobs>, max_bytes: u64, access: &'a Access<'a>) -> Self {
+        Admission { data, jobs, room: Room::new(&data.streams, jobs, max_bytes), access }
+    }
+
+    fn admit_step(&self, step: &RequestStep, operation: &Operation) -> Result<(), GroupOutcome> {
+        step.request().check_sender(self.access).map_err(denied)?;
+        let is_repeated = || self.data.receipts.result_of(step).is_some();
+        match self.admit(operation) {
+            // A repetition needs no room.
+            Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if is_repeated() => Ok(()),
+            Ok(()) if self.data.receipts.is_full() && !operation.is_renewal() && !is_repeated() => Err(GroupOutcome::Busy),
+            admitted => admitted,
+        }
+    }
+
+    /// Refuses a command that needs a lost record. Applying it cannot do that, because a restart may find an acknowledged command's record lost.
+    fn check_losses(&self, operation: &Operation) -> Result<(), RegionError> {
+        let (Operation::Fetch { stream, .. } | Operation::Purge { stream, .. } | Operation::Transact(Transaction { table: stream, .. }, _)) =
+            operation
+        else {
+            return Ok(());
+        };
+        let Some(stream) = self.data.streams.get(stream) else { return Ok(()) };
+        let Some(lost) = stream.records.lost.first_from(Revision(0)) else { return Ok(()) };
+        let checked = match operation {
+            // Its reader would take an empty result for the end of the stream.
+            Operation::Fetch { consumer, settled, max: 1.., .. } if settled.is_empty() => {
+                stream.consumer_has_records(consumer, &mut ConsumerScan::default(), self.data.streams.consumer_room()).map(drop)
+            }
+            Operation::Transact(transaction, _) => transaction::outcome_of(self.data, transaction).map(drop),
+            Operation::Purge { .. } => stream.records.check(lost).map_err(Fault::from),
+            _ => Ok(()),
+        };
+        match checked.map_err(Fault::refusal) {
+            Err(Ok(error)) if error.is_about_lost_records() => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn admit(&self, operation: &Operation) -> Result<(), GroupOutcome> {
+        let streams = &self.data.streams;
+        let access = self.access;
+        if operation.rules() > streams.rules() {
+            return Err(GroupOutcome::Invalid);
+        }
+        check_stream_access(streams, operation, access).map_err(denied)?;
+        self.data.protected_logs.check_operation(streams, operation, access).map_err(denied)?;
+        protection::check_marks(operation).map_err(denied)?;
+        self.check_own_rules(operation)?;
+        self.check_losses(operation).map_err(denied)?;
+        audit::log_changes(operation, access);
+        audit::log_reads_of(streams, operation, access);
+        Ok(())
+    }
+
+    fn check_own_rules(&self, operation: &Operation) -> Result<(), GroupOutcome> {
+        let RegionData { streams, sessions, .. } = self.data;
+        let access = self.access;
+        match operation {
+            Operation::Write { stream, records, author, batch } => {
+                check_name(stream)?;
+                check_author(author, stream.as_str(), access)?;
+                // A repeated batch must get its first result.
+                if batch.is_some_and(|batch| self.data.batches.get(&batch).is_some()) {
+                    return Ok(());
+                }
+                self.room.check_record_sizes(stream, records).map_err(denied)?;
+                if records.iter().all(|record| record.is_deletion) { Ok(()) } else { self.room.check(Some(stream)) }
+            }
+            Operation::Purge { stream, author, .. } => {
+                check_name(stream)?;
+                check_author(author, stream.as_str(), access)
+            }
+            Operation::ConfigureStream { stream, is_new, .. } => {
+                check_name(stream)?;
+                if *is_new { self.room.check(None) } else { Ok(()) }
+            }
+            Operation::DeleteStream { stream } | Operation::Renew { stream, .. } => check_name(stream),
+            Operation::KeepVersions { .. } | Operation::ProtectLog { .. } => Ok(()),
+            Operation::Once { step, operation, .. } => self.admit_step(step, operation),
+            Operation::SaveAnswer { request, .. } => request.check_answer_access(access).map_err(denied),
+            // Voters of earlier versions could not decode a consumer with the reserved name.
+            Operation::ConfigureConsumer { stream, consumer, .. } => {
+                [consumer, stream].into_iter().try_for_each(check_name)?;
+                self.room.check(None)
+            }
+            Operation::DeleteConsumer { stream, consumer } => [consumer, stream].into_iter().try_for_each(check_name),
+            Operation::Fetch { stream, consumer, reader, .. } | Operation::Extend { stream, consumer, reader, .. } => {
+                [consumer, stream].into_iter().try_for_each(check_name)?;
+                check_author(author_of_reader(reader), stream.as_str(), access)
+            }
+            Operation::Session { author, .. } | Operation::Transact(_, author) if author.len() > MAX_AUTHOR_BYTES => {
+                Err(GroupOutcome::Invalid)
+            }
+            Operation::Session { owner: Some(owner), .. } if !access.has_credential(Some(owner.credential)) => {
+                Err(denied(AccessError::UnknownCredential))
+            }
+            Operation::Session { command, author, .. } => {
+                sessions.check_access(streams, command, author, access).map_err(denied)?;
+                check_author(author, SESSIONS_TABLE, access)
+            }
+            Operation::Transact(transaction, _) if transaction.only_reads() => Err(GroupOutcome::Invalid),
+            Operation::Transact(transaction, author) => {
+                transaction::check_access(streams, transaction, access).map_err(denied)?;
+                transaction.acquiring_sessions().try_for_each(|id| sessions.owners.check(streams, id, author, access)).map_err(denied)?;
+                check_name(&transaction.table)?;
+                check_author(author, transaction.table.as_str(), access)?;
+                if transaction.adds_data() { self.room.check(Some(&transaction.table)) } else { Ok(()) }
+            }
+            // Runs have limits of their own, and may be needed to free a disk.
+            Operation::Runs(command) => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
+            Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
+                losses::check_salvage(streams, self.jobs, stream).map_err(denied)
+            }
+            Operation::WriteQueued(batch) if !access.is_from_queue_of(&batch.host) => Err(GroupOutcome::Invalid),
+            Operation::WriteQueued(batch) if batch.events.is_empty() && batch.author.len() <= MAX_AUTHOR_BYTES => Ok(()),
+            Operation::WriteQueued(batch) => {
+                batch.check(access).map_err(denied)?;
+                self.admit(&batch.to_write())
+            }
+            Operation::ReportQueue { host, .. } => access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid),
+            Operation::Upkeep(_) => Err(GroupOutcome::Invalid),
+        }
+    }
+}

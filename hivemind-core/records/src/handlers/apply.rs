@@ -1,0 +1,259 @@
+//! Applies operations to a region.
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::codec;
+use hivemind_types::wire::run::RunId;
+
+use super::{losses, queued_writes, transaction};
+use crate::file_jobs::FileJobs;
+use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, StreamConfig, StreamName};
+use crate::request::command::RegionResult;
+use crate::request::error::{Fault, RegionError};
+use crate::request::later::{self, ResultWithRecords};
+use crate::request::operation::{Operation, Rules, Upkeep};
+use crate::request::retry::RequestStep;
+use crate::request::transaction::Outcome;
+use crate::state::data::RegionData;
+use crate::state::receipts::Receipt;
+use crate::state::run_table::RunEffects;
+use crate::state::streams::MAX_CONSUMER_BYTES;
+use crate::storage::ReadError;
+use crate::stream::consumer::DeliveryLimits;
+
+/// The size of the stream [`RUNS_STREAM`] in bytes, unless an operator changes it.
+const RUNS_STREAM_BYTES: u64 = 32 << 20;
+
+/// Passes each operation to the subject that it changes.
+pub(crate) struct Applier<'a> {
+    pub(crate) data: &'a mut RegionData,
+    /// No result depends on the jobs, because they differ between voters.
+    pub(crate) jobs: Option<&'a mut FileJobs>,
+}
+
+impl Applier<'_> {
+    /// Like [`Applier::decide`], with a refusal as a result.
+    pub(crate) fn result_of(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, ReadError> {
+        self.decide(operation, now).or_else(|fault| Ok(codec::encode(&RegionResult::Refused(fault.refusal()?))))
+    }
+
+    /// Returns the encoded result. After [`Fault::Unreadable`], a part of the operation may be applied.
+    fn decide(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
+        let before = self.data.last_time;
+        let within_limits = operation.check_limits();
+        // Voters of released versions count the time of refused operations in this way.
+        if within_limits.is_ok() || operation.rules() > Rules::First {
+            self.data.last_time = now;
+        }
+        within_limits?;
+        let written = |first, written| Ok(codec::encode(&RegionResult::Written { first, written }));
+        let mut last = self.data.streams.revision();
+        match operation {
+            Operation::ConfigureStream { stream, config, is_new } => self.data.streams.configure(stream, config, is_new, now)?,
+            Operation::KeepVersions { stream, versions } => {
+                self.data.streams.change(&stream, |stream| stream.keep_versions(versions, now))?
+            }
+            Operation::DeleteStream { stream } => self.data.streams.delete(stream)?,
+            Operation::Write { stream, records, author, batch } => {
+                if let Some(&(first, count)) = batch.and_then(|batch| self.data.batches.get(&batch)) {
+                    return written(first, count);
+                }
+                let author = self.data.last_author.share(&author);
+                let count = self.data.streams.change(&stream, |stream| stream.write(records, &author, &mut last, now))?;
+                let first = Revision(last.0 + 1 - u64::from(count));
+                self.data.finish_writes(&stream, last)?;
+                if let Some(batch) = batch {
+                    self.data.batches.insert(batch, (first, count));
+                }
+                return written(first, count);
+            }
+            Operation::Renew { stream, subject, revision, lifetime_ms } => {
+                self.data.streams.change(&stream, |stream| stream.renew(&subject, revision, lifetime_ms, now))?;
+            }
+            Operation::Transact(transaction, author) => {
+                let author = self.data.last_author.share(&author);
+                let outcome = transaction::apply(self.data, &transaction, &author, now)?;
+                return Ok(self.keep_outcome(&transaction.table, outcome, now));
+            }
+            Operation::Purge { stream, key, author } => {
+                let count = self.data.streams.change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
+                self.data.finish_writes(&stream, last)?;
+                self.data.receipts.erase_contents();
+                if count > 0 {
+                    return written(last, count);
+                }
+            }
+            Operation::Session { command, author, owner } => {
+                self.data.sessions.apply(&mut self.data.streams, command, &author, owner, now)?
+            }
+            Operation::ProtectLog { stream, is_protected } => self.data.protected_logs.set(&mut self.data.streams, stream, is_protected)?,
+            Operation::Once { step, answer, operation } => return self.decide_once(&step, answer, *operation, now),
+            Operation::SaveAnswer { request, answer, has_values } => {
+                return written(last, self.data.receipts.save_answer(&request, answer, has_values, now).into());
+            }
+            Operation::ConfigureConsumer { stream, consumer, config, start } => {
+                if self.data.streams.are_consumers_full() && self.data.streams.find(&stream)?.consumer(&consumer).is_err() {
+                    return Err(
+                        RegionError::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES }.into()
+                    );
+                }
+                self.data
+                    .streams
+                    .change_consumer(stream, consumer, |stream, consumer| stream.configure_consumer(consumer.clone(), config, start))?;
+            }
+            Operation::DeleteConsumer { stream, consumer } => {
+                self.data.streams.change_consumer(stream, consumer, |stream, consumer| Ok(stream.take_consumer(consumer)?))?;
+            }
+            Operation::Fetch { stream, consumer, reader, settled, max, with_records } => {
+                let bytes = if with_records { MAX_ANSWER_BYTES } else { u64::MAX };
+                let limits = DeliveryLimits { records: max, bytes, room: self.data.streams.consumer_room() };
+                let timeout_ms = self.data.streams.find(&stream)?.consumer(&consumer)?.timeout_ms();
+                let (deliveries, has_gap) = self
+                    .data
+                    .streams
+                    .change_consumer(stream.clone(), consumer, |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
+                let result = RegionResult::Fetched { deliveries, has_gap, timeout_ms };
+                return Ok(if with_records {
+                    later::encode(&ResultWithRecords { stream, result, records: Vec::new() })
+                } else {
+                    codec::encode(&result)
+                });
+            }
+            Operation::Extend { stream, consumer, reader, revisions } => {
+                self.data
+                    .streams
+                    .change_consumer(stream, consumer, |stream, consumer| Ok(stream.extend(consumer, &reader, &revisions, now)?))?;
+            }
+            Operation::Runs(command) => {
+                let mut effects = RunEffects::default();
+                let sent = self.data.runs.apply(command, RunId(last.next().0), now, &mut effects)?;
+                self.record_runs(effects, now)?;
+                if let Some(id) = sent {
+                    return written(Revision(id.0), 1);
+                }
+            }
+            Operation::RestoreLost { stream, entries } => {
+                let count = losses::restore(&mut self.data.streams, &stream, entries)?;
+                self.note_loss_changed(stream);
+                return written(last, count);
+            }
+            Operation::GiveUpLost { stream, revisions } => {
+                losses::give_up(self.data, &stream, &revisions, now)?;
+                self.note_loss_changed(stream);
+            }
+            Operation::WriteQueued(batch) => return written(last.next(), queued_writes::apply(self.data, *batch, now)?),
+            Operation::ReportQueue { host, length } => self.data.queues.set_length(&host, length, now),
+            Operation::Upkeep(Upkeep::Begin(rules)) => self.data.begin_rules(rules),
+            Operation::Upkeep(Upkeep::BeginTerm) => {
+                self.data.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) })
+            }
+            Operation::Upkeep(Upkeep::Expire) => self.expire(now)?,
+            Operation::Upkeep(Upkeep::TrimHistory { bytes }) => self.data.streams.trim_history(bytes)?,
+            Operation::Upkeep(Upkeep::MarkLost(streams)) => self.mark_lost(streams),
+            Operation::Upkeep(Upkeep::RenewTies(ties)) => self.data.sessions.set_ties(ties),
+        }
+        Ok(codec::encode(&RegionResult::Done))
+    }
+
+    /// Applies an operation, unless its step has a receipt.
+    fn decide_once(&mut self, step: &RequestStep, answer: Option<Bytes>, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
+        // Its sender counts the lifetime from the last request, so a repetition must renew again.
+        if operation.is_renewal() {
+            return self.decide(operation, now);
+        }
+        if let Some(result) = self.data.receipts.result_of(step) {
+            return Ok(later::mark_as_repeated(result));
+        }
+        let receipt = match self.decide(operation, now) {
+            Ok(result) => {
+                if let Some(answer) = answer {
+                    self.data.receipts.save_answer(step.request(), answer, false, now);
+                }
+                Receipt { result: result.as_slice().into(), refused_attempt: None }
+            }
+            // The client takes a refusal as final. So a delayed copy of its request must not succeed.
+            Err(Fault::Refused(error)) => {
+                Receipt { result: codec::encode(&RegionResult::Refused(error)).into(), refused_attempt: Some(step.attempt) }
+            }
+            Err(unreadable) => return Err(unreadable),
+        };
+        let result = receipt.result.to_vec();
+        self.data.receipts.add(step, receipt, now);
+        Ok(result)
+    }
+
+    /// Returns the encoded outcome of a transaction without its entries, which is small enough for all voters to remember.
+    fn keep_outcome(&mut self, table: &StreamName, mut outcome: Outcome, now: Timestamp) -> Vec<u8> {
+        let whole = later::encode_outcome(table, &outcome);
+        if outcome.returned.is_empty() {
+            return whole;
+        }
+        for returned in &mut outcome.returned {
+            returned.entry = None;
+        }
+        let result = later::encode_outcome(table, &outcome);
+        self.data.receipts.keep_whole_result(&result, whole, now);
+        result
+    }
+
+    fn mark_lost(&mut self, streams: Vec<(StreamName, RevisionSet)>) {
+        for (name, lost) in streams {
+            if let Some(stream) = self.data.streams.uncounted_mut().get_mut(&name) {
+                stream.records.lost = lost;
+                self.note_loss_changed(name);
+            }
+        }
+    }
+
+    fn note_loss_changed(&mut self, name: StreamName) {
+        self.data.streams.note_change(RegionTopic::Stream(name));
+        if let Some(jobs) = &mut self.jobs {
+            jobs.is_outdated = true;
+        }
+    }
+
+    fn expire(&mut self, now: Timestamp) -> Result<(), Fault> {
+        self.data.receipts.sweep(now);
+        let mut due = Vec::new();
+        for (name, stream) in self.data.streams.iter() {
+            if stream.is_due(now)? {
+                due.push(name.clone());
+            }
+        }
+        let mut swept = 0;
+        for name in due {
+            let mut last = self.data.streams.revision();
+            for consumer in self.data.streams.change(&name, |stream| Ok(stream.expire(&mut last, &mut swept, now)?))? {
+                self.data.streams.change_consumer(name.clone(), consumer, |stream, consumer| Ok(stream.expire_consumer(consumer, now)?))?;
+            }
+            self.data.finish_writes(&name, last)?;
+        }
+        let mut effects = RunEffects::default();
+        self.data.runs.expire(now, &mut effects);
+        self.record_runs(effects, now)
+    }
+
+    /// Writes the records about changed runs.
+    fn record_runs(&mut self, effects: RunEffects, now: Timestamp) -> Result<(), Fault> {
+        for id in effects.changed {
+            self.data.streams.note_change(RegionTopic::Run(id));
+        }
+        if effects.records.is_empty() {
+            return Ok(());
+        }
+        let name = StreamName::new(RUNS_STREAM).expect("a valid name");
+        if !self.data.streams.contains_key(&name) {
+            let config = StreamConfig { max_bytes: Some(RUNS_STREAM_BYTES), ..StreamConfig::log(None) };
+            self.data.streams.create(name.clone(), config);
+        }
+        let mut last = self.data.streams.revision();
+        for (author, record) in effects.records {
+            let written = self.data.streams.change(&name, |stream| stream.write([record], &author, &mut last, now));
+            if let Err(unreadable @ Fault::Unreadable(_)) = written {
+                return Err(unreadable);
+            }
+            debug_assert!(written.is_ok(), "records about runs are within all limits: {written:?}");
+        }
+        self.data.finish_writes(&name, last)
+    }
+}

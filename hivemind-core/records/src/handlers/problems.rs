@@ -1,0 +1,115 @@
+//! What a node tells operators about a region: its problems, the damage of its copy, and its last changes.
+
+use std::sync::Arc;
+
+use hivemind_types::time::Timestamp;
+
+use super::room::Room;
+use crate::file_jobs::{FileJobs, Obstacle};
+use crate::model::{Record, StreamName};
+use crate::request::later::Loss;
+use crate::state::data::RegionData;
+use crate::state::streams::MAX_CONSUMER_BYTES;
+use crate::stream::Stream;
+use crate::stream::map::StreamMap;
+
+/// The maximum number of consumers with failed records that are reported as problems.
+const MAX_REPORTED_CONSUMERS: usize = 4;
+/// The maximum number of streams that have a problem of their own.
+const MAX_REPORTED_STREAMS: usize = 4;
+
+/// What is wrong with the copy of one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Damage {
+    /// The number of damaged files that the node has not replaced yet.
+    pub files: u64,
+    /// The number of records that it must get from other voters.
+    pub missing_records: u64,
+    /// What the repair waits for, and what an operator can do. `None` if only a salvage is left.
+    pub problem: Option<String>,
+}
+
+impl Damage {
+    /// `None` if this node knows of no damage. `region` is the name of the region.
+    pub(crate) fn of(streams: &StreamMap, jobs: Option<&FileJobs>, region: &str) -> Option<Damage> {
+        if !streams.is_damaged() {
+            return None;
+        }
+        let problem = streams.iter().find(|(_, stream)| is_in_repair(stream)).map(|(name, _)| {
+            let next = advice(jobs.and_then(|jobs| jobs.mender.obstacle(name)));
+            format!("a file of the stream {name} in the region {region} is damaged, missing or unreadable on this host; {next}")
+        });
+        Some(Damage {
+            files: streams.values().flat_map(Stream::suspect_files).count() as u64,
+            missing_records: streams.values().map(|stream| stream.records.missing.count).sum(),
+            problem,
+        })
+    }
+}
+
+/// Whether a stream has damage that does not wait for a salvage.
+fn is_in_repair(stream: &Stream) -> bool {
+    let missing = &stream.records.missing;
+    stream.suspect_files().next().is_some() || (missing.count > 0 && !missing.revisions.is_subset(&stream.records.lost))
+}
+
+fn advice(obstacle: Option<&Obstacle>) -> String {
+    match obstacle {
+        None => "the host repairs that by itself, from any voter that has the records. Check its disk".to_owned(),
+        Some(Obstacle::Disk(error)) => format!("its repair waits, because {error}. Check the disk and its free space"),
+        Some(Obstacle::NeedsFeature) => {
+            "its repair needs the features sessions and records-3: `hivemind features list` shows what they wait for".to_owned()
+        }
+        Some(Obstacle::NotDerivable) => {
+            "an index is damaged too, so the host needs a voter with an intact copy. If there is none, see `hivemind restore --help`"
+                .to_owned()
+        }
+    }
+}
+
+/// The lasting problems of the region `name`.
+pub(crate) fn list(data: &RegionData, room: &Room<'_>, name: &str) -> Vec<String> {
+    let mut problems = Vec::from_iter(room.problem(name));
+    problems.extend(loss_problems(&data.streams, name));
+    if data.receipts.is_full() {
+        problems.push(format!(
+            "the region {name} has got more writes with an idempotency key in a minute than it can remember, so further ones must \
+             wait; write several records in each request"
+        ));
+    }
+    if data.streams.are_consumers_full() {
+        problems.push(format!(
+            "the consumers of the region {name} have reached their limit of {} MiB, so each gets only a few records at a time; delete those \
+             with many pending records: `hivemind stream list --region {name}` shows which streams have consumers",
+            MAX_CONSUMER_BYTES >> 20
+        ));
+    }
+    let failing =
+        data.streams.iter().flat_map(|(stream, found)| found.consumers.iter().map(move |(consumer, found)| (stream, consumer, found)));
+    for (stream, consumer, _) in failing.filter(|(_, _, consumer)| consumer.has_failed_records()).take(MAX_REPORTED_CONSUMERS) {
+        problems.push(format!(
+            "the consumer {consumer} of {stream} could not process some records; `hivemind consumer show {stream} {consumer} --region {name}` lists them"
+        ));
+    }
+    problems
+}
+
+fn loss_problems(streams: &StreamMap, region: &str) -> impl Iterator<Item = String> {
+    streams.losses().take(MAX_REPORTED_STREAMS).map(move |Loss { stream, revisions, .. }| {
+        format!(
+            "no voter can read the records of the stream {stream} with the revisions {revisions}, because files are damaged; \
+             `hivemind region salvage {region}` shows how to take them from a backup, or to give them up"
+        )
+    })
+}
+
+/// Describes at most `max` records that were written after a time.
+pub(crate) fn changes_after(streams: &StreamMap, time: Timestamp, max: usize) -> Vec<String> {
+    let written = streams.iter().flat_map(|(name, stream)| stream.written_after(time).map(move |record| (name, record)));
+    let describe = |(stream, record): (&StreamName, Arc<Record>)| {
+        let change = if record.is_deletion { "deleted" } else { "written" };
+        format!("{} in {stream} was {change}", record.subject)
+    };
+    written.take(max).map(describe).collect()
+}

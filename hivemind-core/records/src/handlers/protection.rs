@@ -1,0 +1,68 @@
+//! Refuses commands that would end the protection of a path as a side effect.
+
+use crate::model::{PROTECTED, REGISTRY, StreamName};
+use crate::request::error::RegionError;
+use crate::request::operation::Operation;
+use crate::request::transaction::{Step, Transaction};
+
+/// What the tool of version 0.1.1 and Consul's port make of a mark, because they escape its empty part.
+const ESCAPED_MARK: &str = ".protected/∅/";
+
+pub(super) struct KeyChange<'a> {
+    pub(super) table: &'a StreamName,
+    pub(super) key: &'a str,
+    pub(super) is_deletion: bool,
+}
+
+/// The keys that an operation sets or deletes by their names.
+pub(super) fn changed_keys(operation: &Operation) -> impl Iterator<Item = KeyChange<'_>> {
+    let mut written = None;
+    let mut steps = None;
+    match operation {
+        Operation::Write { stream: table, records, .. } => {
+            written = Some(records.iter().map(|record| KeyChange { table, key: record.subject.as_str(), is_deletion: record.is_deletion }));
+        }
+        Operation::Transact(Transaction { table, steps: all, .. }, _) => {
+            let changes = all.iter().filter(|(_, step)| matches!(step, Step::Set(..) | Step::Delete(_)));
+            steps = Some(changes.map(|(key, step)| KeyChange { table, key, is_deletion: matches!(step, Step::Delete(_)) }));
+        }
+        _ => {}
+    }
+    written.into_iter().flatten().chain(steps.into_iter().flatten())
+}
+
+/// Refuses what would end a protection as a side effect, now or later.
+pub(crate) fn check_marks(operation: &Operation) -> Result<(), RegionError> {
+    if changed_keys(operation).any(|change| !change.is_deletion && change.key.starts_with(ESCAPED_MARK)) {
+        let reason = "this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later";
+        return Err(RegionError::denial(reason.to_owned()));
+    }
+    match operation {
+        Operation::Write { stream, records, .. } => records
+            .iter()
+            .try_for_each(|record| check_mark(stream, record.subject.as_str(), record.is_deletion || record.lifetime_ms.is_some())),
+        Operation::Renew { stream, subject: key, .. } | Operation::Purge { stream, key, .. } => check_mark(stream, key.as_str(), true),
+        Operation::Transact(transaction, _) => transaction.steps.iter().try_for_each(|(key, step)| {
+            let may_end = match step {
+                // A transaction of this one step is what the tool sends for `--off`.
+                Step::Delete(_) => transaction.steps.len() > 1,
+                Step::Acquire(..) => true,
+                // A deletion by prefix passes over the marks.
+                Step::Get | Step::List | Step::Check(_) | Step::Set(..) | Step::Release(..) | Step::DeleteAll => false,
+            };
+            check_mark(&transaction.table, key, may_end)
+        }),
+        _ => Ok(()),
+    }
+}
+
+fn check_mark(table: &StreamName, key: &str, may_end: bool) -> Result<(), RegionError> {
+    let Some(path) = key.strip_prefix(PROTECTED) else { return Ok(()) };
+    if table.as_str() == REGISTRY {
+        return Err(RegionError::unsuitable(table, "its keys cannot be protected, because DNS servers and web-hooks read all"));
+    }
+    if may_end {
+        return Err(RegionError::denial(format!("only `hivemind kv protect {path} --off` ends the protection of a path")));
+    }
+    Ok(())
+}

@@ -1,0 +1,304 @@
+//! Answers the queries that can wait for a change.
+
+use std::sync::Arc;
+
+use hivemind_types::wire::grants::Right;
+
+use super::audit;
+use crate::model::{MAX_ANSWER_BYTES, PROTECTED, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter};
+use crate::request::access::Access;
+use crate::request::error::{Fault, RegionError};
+use crate::request::query::{RegionAnswer, RegionQuery};
+use crate::request::runs::RunQuery;
+use crate::state::data::RegionData;
+use crate::state::protected_logs::ProtectedLogs;
+use crate::state::run_table::RunTable;
+use crate::state::streams::Streams;
+use crate::storage::ReadError;
+use crate::stream::Stream;
+use crate::stream::consumer::Consumer;
+use crate::stream::map::StreamMap;
+use crate::stream::stored::StoredRecord;
+
+/// The maximum number of records in an answer.
+const MAX_RECORDS: usize = 10_000;
+
+/// Collects records until an answer is full.
+struct Records<'a> {
+    /// Whether the sender may read a subject.
+    is_visible: &'a dyn Fn(&Subject) -> bool,
+    records: Vec<Arc<Record>>,
+    limit: usize,
+    bytes: u64,
+}
+
+impl<'a> Records<'a> {
+    fn new(limit: u32, is_visible: &'a dyn Fn(&Subject) -> bool) -> Self {
+        Records { is_visible, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0 }
+    }
+
+    fn is_full(&self) -> bool {
+        self.records.len() >= self.limit || self.bytes >= MAX_ANSWER_BYTES
+    }
+
+    fn push(&mut self, record: Arc<Record>) {
+        self.bytes += record.size();
+        self.records.push(record);
+    }
+
+    /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end,
+    /// returns the last searched candidate.
+    fn search<T: Clone, E: Into<ReadError>>(
+        &mut self,
+        (stream, filter): (&Stream, &SubjectFilter),
+        candidates: &mut dyn Iterator<Item = Result<T, E>>,
+        subject_of: fn(&T) -> &Subject,
+        read: impl Fn(T) -> Result<Option<StoredRecord>, ReadError>,
+    ) -> Result<Option<T>, ReadError> {
+        let max_scanned = filter.max_scanned();
+        let mut last = None;
+        for (number, candidate) in candidates.enumerate() {
+            let next = candidate.map_err(E::into).and_then(|candidate| {
+                let subject = subject_of(&candidate);
+                let is_match = filter.matches(subject, stream.config.separator()) && (self.is_visible)(subject);
+                Ok((if is_match { read(candidate.clone())? } else { None }, candidate))
+            });
+            let (record, candidate) = match next {
+                // The reader gets all records before a lost one. Its next page has the error.
+                Err(ReadError::Lost { .. }) if !self.records.is_empty() => return Ok(last),
+                next => next?,
+            };
+            if number == max_scanned || (record.is_some() && self.is_full()) {
+                return Ok(last);
+            }
+            if let Some(record) = record {
+                self.push(stream.load_for_reader(record)?);
+            }
+            last = Some(candidate);
+        }
+        Ok(None)
+    }
+}
+
+impl Stream {
+    /// The records with these revisions, as far as they exist and fit in an answer.
+    pub(crate) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Result<Vec<Arc<Record>>, ReadError> {
+        let mut found = Records::new(u32::MAX, &|_| true);
+        let mut records = self.records.map.sweep();
+        for revision in revisions {
+            if found.is_full() {
+                break;
+            }
+            self.records.check(revision)?;
+            if let Some((record, _)) = records.get(&revision)? {
+                found.push(self.load_for_reader(record)?);
+            }
+        }
+        Ok(found.records)
+    }
+}
+
+/// The result of a search.
+enum Search<P> {
+    Ended(RegionAnswer),
+    /// Nothing matches up to this position.
+    Paused(P),
+}
+
+/// Answers the queries of one sender.
+pub(crate) struct Reader<'a> {
+    streams: &'a Streams,
+    protected_logs: &'a ProtectedLogs,
+    runs: &'a RunTable,
+    access: &'a Access<'a>,
+}
+
+impl<'a> Reader<'a> {
+    pub(crate) fn new(data: &'a RegionData, access: &'a Access<'a>) -> Self {
+        Reader { streams: &data.streams, protected_logs: &data.protected_logs, runs: &data.runs, access }
+    }
+
+    /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
+    pub(crate) fn answer(&self, query: &mut RegionQuery, may_wait: bool) -> Result<Option<RegionAnswer>, ReadError> {
+        self.answer_at(query, may_wait, None).or_else(|fault| Ok(Some(RegionAnswer::Refused(fault.refusal()?))))
+    }
+
+    /// `at`: the revision at which [`RegionQuery::Newest`] reads, if it is not the last one.
+    pub(crate) fn answer_at(&self, query: &mut RegionQuery, may_wait: bool, at: Option<Revision>) -> Result<Option<RegionAnswer>, Fault> {
+        let access = self.access;
+        let may_read = |stream: &StreamName| self.streams.rights(access, Right::Read, stream).map(drop);
+        let needed = query.needed_right();
+        let rights =
+            needed.as_ref().map(|(stream, right)| self.streams.rights_for_key(access, *right, stream, query.key_prefix())).transpose()?;
+        if let RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. } | RegionQuery::Exact { stream, .. } = &*query {
+            self.protected_logs.check_access(self.streams, stream, access)?;
+        }
+        // With a grant on a path alone, a reader still needs its marks for an export.
+        let asks_for_marks = query.key_prefix().starts_with(&PROTECTED[..PROTECTED.len() - 1]);
+        let is_visible = &|key: &Subject| {
+            rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()) || (asks_for_marks && rights.is_concerned_by(key.as_str())))
+        };
+        if let (Some(rights), RegionQuery::Newest { prefix, .. }) = (&rights, &*query) {
+            rights.check_list(prefix)?;
+        }
+        match (&rights, &*query) {
+            // A list leaves out what the sender may not read. One key must not seem to be missing.
+            (Some(rights), RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. }) => {
+                filter.only_subject('/').map_or(Ok(()), |key| rights.check(key.as_str()))?
+            }
+            (None, _) | (_, RegionQuery::Exact { .. } | RegionQuery::Consumers { .. }) => {}
+            (Some(rights), _) => rights.check_prefix("")?,
+        }
+        let answer = match query {
+            RegionQuery::Newest { stream, filter, prefix, after, limit } => {
+                let stream = self.streams.find(stream)?;
+                stream.check_filter(filter)?;
+                at.map_or(Ok(()), |_| stream.require_table("a history"))?;
+                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, is_visible), at)? {
+                    Search::Ended(answer) => answer,
+                    Search::Paused(last) => {
+                        *after = Some(last);
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: Some(at.unwrap_or(self.streams.revision())) }
+                    }
+                }
+            }
+            RegionQuery::Records { stream, from: from @ ReadStart::Newest, wait: true, .. }
+                if may_wait && !self.streams.contains_key(stream) =>
+            {
+                // The first record may be written before the query is tried again.
+                *from = ReadStart::Oldest;
+                return Ok(None);
+            }
+            RegionQuery::Records { stream, filter, from, limit, wait } => {
+                let stream = self.streams.find(stream)?;
+                stream.check_filter(filter)?;
+                match self.records(stream, filter, from, Records::new(*limit, is_visible), *wait && may_wait)? {
+                    None => return Ok(None),
+                    Some(Search::Ended(answer)) => answer,
+                    Some(Search::Paused(last)) => {
+                        *from = ReadStart::After(last);
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: None }
+                    }
+                }
+            }
+            RegionQuery::Exact { stream, revisions } => {
+                let mut records = self.streams.find(stream)?.exact(revisions.iter().copied())?;
+                records.retain(|record| is_visible(&record.subject));
+                RegionAnswer::Records { records, through: self.streams.revision(), has_gap: false, has_more: false }
+            }
+            RegionQuery::ConsumerReady { stream, consumer, scan } => {
+                let stream = self.streams.find(stream)?;
+                let has_records = stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
+                let had_gap = stream.consumer(consumer)?.had_gap();
+                let next = if has_records { stream.consumer_next_record(consumer, scan)? } else { None };
+                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next, had_gap }));
+            }
+            RegionQuery::Runs(query) => {
+                if let RunQuery::List { filter, .. } = query {
+                    filter.check('.').map_err(|reason| RegionError::filter(filter, reason))?;
+                }
+                return Ok(self.runs.answer(query, may_wait)?.map(RegionAnswer::Runs));
+            }
+            RegionQuery::Streams => {
+                RegionAnswer::Streams(self.streams.statuses().filter(|status| may_read(&status.name).is_ok()).collect())
+            }
+            RegionQuery::Consumers { stream } => RegionAnswer::Consumers(self.streams.find(stream)?.consumer_statuses()),
+            RegionQuery::FailedRecords { stream, consumer } => {
+                RegionAnswer::FailedRecords(self.streams.find(stream)?.consumer(consumer)?.failed().cloned().collect())
+            }
+            RegionQuery::ReaderSecret { stream, consumer } => {
+                RegionAnswer::ReaderSecret(self.streams.find(stream)?.consumer(consumer)?.secret().cloned())
+            }
+        };
+        if let (Some((stream, _)), RegionAnswer::Records { records, .. }) = (&needed, &answer) {
+            audit::log_read(self.streams, stream, records.iter().map(|record| record.subject.as_str()), access);
+        }
+        Ok(Some(answer))
+    }
+
+    fn newest(
+        &self,
+        stream: &Stream,
+        (filter, prefix): (&SubjectFilter, &str),
+        after: Option<&Subject>,
+        mut found: Records<'_>,
+        at: Option<Revision>,
+    ) -> Result<Search<Subject>, ReadError> {
+        let (separator, through) = (stream.config.separator(), at.unwrap_or(self.streams.revision()));
+        let answer = |records, has_more| Ok(Search::Ended(RegionAnswer::Records { records, through, has_gap: false, has_more }));
+        if at.is_some_and(|at| at > self.streams.revision() || self.streams.revisions.is_undone(at) || !stream.history.reaches(at)) {
+            return Ok(Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false }));
+        }
+        if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
+            let record = stream.stored(&Subject::prefix(filter.as_str()))?.map(|record| stream.load_for_reader(record)).transpose()?;
+            return answer(record.into_iter().collect(), false);
+        }
+        let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
+        let records: &mut dyn Iterator<Item = _> = match at {
+            Some(at) => &mut stream.newest_at(prefix, after, at)?,
+            None => &mut stream.newest_after(prefix, after),
+        };
+        let read = |(_, revision)| {
+            Ok(stream.records.get(revision)?.filter(|record| at.is_none_or(|at| revision <= at && !record.head.is_deletion)))
+        };
+        match found.search((stream, filter), records, |(subject, _)| subject, read)? {
+            Some((last, _)) if found.records.is_empty() => Ok(Search::Paused(last)),
+            last => answer(found.records, last.is_some()),
+        }
+    }
+
+    /// `None`: the query waits.
+    fn records(
+        &self,
+        stream: &Stream,
+        filter: &SubjectFilter,
+        from: &mut ReadStart,
+        mut found: Records<'_>,
+        may_wait: bool,
+    ) -> Result<Option<Search<Revision>>, ReadError> {
+        let position = stream.start_of(*from);
+        let known_from = stream.keys.as_ref().map_or(Revision(0), |keys| keys.protected_since).max(stream.removed_through);
+        let is_removed = position > Revision(0) && position < known_from;
+        let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || self.streams.revisions.is_undone(position));
+        let separator = stream.config.separator();
+        let records: &mut dyn Iterator<Item = _> = match filter.only_subject(separator).filter(|_| stream.config.is_table) {
+            Some(key) => &mut stream.versions_after(&key, position),
+            None => &mut stream.records.after(position),
+        };
+        let last = found
+            .search((stream, filter), records, |record| &record.head.subject, |record| Ok(Some(record)))?
+            .map(|last| last.head.revision);
+        // A reader can be ahead of this copy of the region.
+        let through = last.unwrap_or(self.streams.revision().max(position));
+        let has_gap = has_gap || stream.gaps.overlaps(position.max(stream.removed_through).next()..=through);
+        if found.records.is_empty() && !has_gap {
+            if let Some(last) = last {
+                return Ok(Some(Search::Paused(last)));
+            }
+            if may_wait {
+                *from = ReadStart::After(through);
+                return Ok(None);
+            }
+        }
+        Ok(Some(Search::Ended(RegionAnswer::Records { records: found.records, through, has_gap, has_more: last.is_some() })))
+    }
+}
+
+/// What must change before a query that waits can be answered.
+pub(crate) fn topics_of(streams: &StreamMap, query: &RegionQuery) -> Vec<RegionTopic> {
+    if let RegionQuery::Runs(RunQuery::Run { id, .. }) = query {
+        return vec![RegionTopic::Run(*id)];
+    }
+    let (RegionQuery::Records { stream: name, .. } | RegionQuery::ConsumerReady { stream: name, .. }) = query else {
+        return Vec::new();
+    };
+    let Some(stream) = streams.get(name) else { return vec![RegionTopic::Stream(name.clone())] };
+    let (filter, consumer) = match query {
+        RegionQuery::ConsumerReady { consumer, .. } => (stream.consumers.get(consumer).map(Consumer::filter), Some(consumer)),
+        RegionQuery::Records { filter, .. } => (Some(filter), None),
+        _ => (None, None),
+    };
+    let records = filter.into_iter().flat_map(|filter| RegionTopic::of_filter(name, stream.config, filter));
+    let consumer = consumer.map(|consumer| RegionTopic::Consumer(name.clone(), consumer.clone()));
+    records.chain(consumer).chain([RegionTopic::Stream(name.clone())]).collect()
+}

@@ -1,0 +1,71 @@
+//! Checks and writes the batches from the [queues of hosts](crate::state::host_queues).
+
+use hivemind_types::time::Timestamp;
+
+use super::stream_access::check_stream_access;
+use crate::model::{DEFAULT_TABLE, MAX_BODY_BYTES, REGISTRY, SESSIONS_TABLE, StreamName};
+use crate::request::access::Access;
+use crate::request::error::{Fault, RegionError};
+use crate::request::operation::Operation;
+use crate::request::queue::{QueuedBatch, QueuedEvent};
+use crate::state::data::RegionData;
+use crate::stream::map::StreamMap;
+
+fn not_a_log(stream: &StreamName) -> RegionError {
+    RegionError::unsuitable(stream, "it is a table, and only a log takes queued events")
+}
+
+impl QueuedBatch {
+    /// Checks all that does not depend on the data of the region. A host calls it before it queues the events, and the leader again.
+    ///
+    /// # Errors
+    /// Why the region refuses the events from a caller with these rights.
+    pub fn check(&self, access: &Access<'_>) -> Result<(), RegionError> {
+        if [DEFAULT_TABLE, REGISTRY, SESSIONS_TABLE].contains(&self.stream.as_str()) {
+            return Err(not_a_log(&self.stream));
+        }
+        if self.events.is_empty() {
+            return Err(RegionError::Empty);
+        }
+        let write = self.to_write();
+        write.check_limits()?;
+        check_stream_access(&StreamMap::default(), &write, access)?;
+        if !access.may_act_as(&self.author, self.stream.as_str()) {
+            return Err(RegionError::denial(format!("only the right admin allows a write in the name of {}", self.author)));
+        }
+        for QueuedEvent { subject, body, .. } in &self.events {
+            subject.check('.').map_err(|reason| RegionError::subject(subject, reason))?;
+            if body.len() > MAX_BODY_BYTES {
+                return Err(RegionError::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 });
+            }
+        }
+        Ok(())
+    }
+
+    /// The plain write that needs the same rights and room.
+    pub(crate) fn to_write(&self) -> Operation {
+        let records = self.events.iter().map(QueuedEvent::to_record).collect();
+        Operation::Write { stream: self.stream.clone(), records, author: (*self.author).into(), batch: None }
+    }
+}
+
+/// Writes the events that the region does not have yet. Returns how many consecutive events it has from the first one on.
+pub(crate) fn apply(data: &mut RegionData, batch: QueuedBatch, now: Timestamp) -> Result<u32, Fault> {
+    let QueuedBatch { host, stream, author, first, needs_previous, events } = batch;
+    let has = |id| data.queues.written_from(&host, id) > 0;
+    if needs_previous && !has(first.wrapping_sub(1)) {
+        return Ok(0);
+    }
+    let ids = first..first.saturating_add(events.len() as u128);
+    let new: Vec<QueuedEvent> = ids.clone().zip(events).filter(|(id, _)| !has(*id)).map(|(_, event)| event).collect();
+    if !new.is_empty() {
+        if data.streams.find(&stream)?.config.is_table {
+            return Err(not_a_log(&stream).into());
+        }
+        let mut last = data.streams.revision();
+        data.streams.change(&stream, |stream| stream.write_queued(new, &author, &mut last, now))?;
+        data.finish_writes(&stream, last)?;
+        data.queues.add_written(&host, ids, now);
+    }
+    Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
+}

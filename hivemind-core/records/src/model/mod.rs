@@ -1,0 +1,31 @@
+//! The values that all other modules use: names, records, revisions, settings and limits.
+
+mod attributes;
+mod config;
+mod delivery;
+mod lease;
+mod limits;
+mod names;
+mod record;
+mod revision_set;
+mod run;
+mod status;
+mod topic;
+
+pub use attributes::{Attributes, Entry, SessionId, SessionIdError};
+pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
+pub use delivery::{Delivery, FailedRecord, Settlement};
+pub use lease::HeldLease;
+pub use limits::{DEFAULT_VERSIONS, MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS};
+pub(crate) use limits::{MAX_ANSWER_BYTES, MAX_COMMAND_BYTES};
+pub(crate) use names::SHORT_BYTES;
+pub use names::{
+    DEFAULT_TABLE, EVENTS, PROTECTED, REGISTRY, RUNS_STREAM, SESSIONS_TABLE, StreamName, StreamNameError, Subject, SubjectError,
+    SubjectFilter,
+};
+pub(crate) use record::record_size;
+pub use record::{NewRecord, ReadStart, Record, Revision};
+pub use revision_set::RevisionSet;
+pub use run::{Cancellation, Run, RunSummary, Target};
+pub use status::{ConsumerScan, ConsumerStatus, StreamStatus};
+pub use topic::RegionTopic;

@@ -1,0 +1,113 @@
+//! Records and their revisions.
+
+use std::fmt;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::names::Subject;
+
+/// The number of a record in its region. Revisions only grow, so they also order records of different streams. 0 stands for no record.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Revision(pub u64);
+
+impl Revision {
+    /// As [`NewRecord::expected`]: the subject must have a record, with any revision.
+    pub const ANY: Revision = Revision(u64::MAX);
+
+    /// Whether the revision of a subject's newest record is the expected one.
+    pub fn matches(self, expected: Revision) -> bool {
+        if expected == Revision::ANY { self != Revision(0) } else { self == expected }
+    }
+
+    pub(crate) const MAX: Revision = Revision(u64::MAX);
+
+    pub(crate) fn next(self) -> Revision {
+        Revision(self.0.saturating_add(1))
+    }
+
+    pub(crate) fn previous(self) -> Revision {
+        Revision(self.0.saturating_sub(1))
+    }
+}
+
+impl fmt::Display for Revision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.0)
+    }
+}
+
+/// The memory that a record needs besides its subject and body, in bytes. Approximate, but the same on all voters.
+const OVERHEAD: usize = 128;
+
+/// One record of a stream.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// The number of the record in the region.
+    pub revision: Revision,
+    /// What the record is about. In a table, the key.
+    pub subject: Subject,
+    /// The content. Empty if the record is a deletion.
+    pub body: Bytes,
+    /// The credential or node that wrote it, at most 64 characters. Empty if the lifetime of the former record ended.
+    pub author: Arc<str>,
+    /// When it was written, by the clock of the region's log, which never goes back. A reader of a queued event gets the earlier time at
+    /// which its host has queued it.
+    pub time: Timestamp,
+    /// When it will be deleted, by the same clock.
+    pub expires: Option<Timestamp>,
+    /// Whether the record deletes its subject from a table.
+    pub is_deletion: bool,
+}
+
+impl Record {
+    /// The size that counts for limits.
+    pub(crate) fn size(&self) -> u64 {
+        record_size(&self.subject, self.body.len())
+    }
+}
+
+/// The size of a record that counts for limits.
+pub(crate) fn record_size(subject: &Subject, body_bytes: usize) -> u64 {
+    (subject.as_str().len() + body_bytes + OVERHEAD) as u64
+}
+
+/// A record to write.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewRecord {
+    /// What the record is about. In a table, the key.
+    pub subject: Subject,
+    /// The content.
+    pub body: Bytes,
+    /// If set, the batch is refused unless the newest record of the subject has this revision. 0: there must be none.
+    pub expected: Option<Revision>,
+    /// After this time, the record is deleted. Only in tables.
+    pub lifetime_ms: Option<u64>,
+    /// Whether to delete the subject. If there is no record, nothing is written. Only in tables.
+    pub is_deletion: bool,
+}
+
+impl NewRecord {
+    /// A record without conditions.
+    pub fn new(subject: Subject, body: Bytes) -> Self {
+        NewRecord { subject, body, expected: None, lifetime_ms: None, is_deletion: false }
+    }
+
+    /// The deletion of a subject.
+    pub fn deletion(subject: Subject) -> Self {
+        NewRecord { is_deletion: true, ..NewRecord::new(subject, Bytes::new()) }
+    }
+}
+
+/// Where a reader starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReadStart {
+    /// With the oldest record.
+    Oldest,
+    /// With the first record after this revision.
+    After(Revision),
+    /// With the next new record.
+    Newest,
+}

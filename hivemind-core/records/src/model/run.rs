@@ -1,0 +1,257 @@
+//! One run in a region: its targets, and the rules by which their states change.
+
+use std::sync::Arc;
+
+use hivemind_types::ids::NodeName;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::access::CredentialId;
+use hivemind_types::wire::imbl_serde;
+use hivemind_types::wire::run::{End, Progress, RunId, RunSpec, SignedRun, TargetResult, TargetState};
+use imbl::{OrdMap, OrdSet};
+use serde::{Deserialize, Serialize};
+
+/// A target that has taken a command has this much time for its result, besides the expiry and the timeout. In milliseconds.
+const REPORT_GRACE_MS: u64 = 600_000;
+/// The memory that a target needs, in bytes. Approximate, but the same on all voters.
+const TARGET_BYTES: u64 = 256;
+
+/// What is known about a run, apart from its single targets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunSummary {
+    /// Identifies the run in the cluster.
+    pub id: RunId,
+    /// What the sender has signed.
+    pub signed: Arc<SignedRun>,
+    /// The credential, or the user and host, that sent it.
+    pub author: Arc<str>,
+    /// The id of that credential. If it is revoked, no further target starts.
+    pub credential: Option<CredentialId>,
+    /// When it was sent, by the clock of the region.
+    pub time: Timestamp,
+    /// When targets that are still waiting expire, by the same clock. Like lifetimes, it moves while the region has no leader.
+    pub expires: Timestamp,
+    /// The number of targets.
+    pub targets: u32,
+    /// The number of targets that have taken the command, and have not ended.
+    pub active: u32,
+    /// The number of targets that ended with exit status 0.
+    pub succeeded: u32,
+    /// The number of targets that ended in any other way.
+    pub failed: u32,
+    /// Set if no further target may start.
+    pub cancellation: Option<Cancellation>,
+}
+
+impl RunSummary {
+    /// The command and its options.
+    pub fn spec(&self) -> &RunSpec {
+        &self.signed.request.spec
+    }
+
+    /// Whether all targets have ended.
+    pub fn has_ended(&self) -> bool {
+        self.succeeded + self.failed == self.targets
+    }
+}
+
+/// Why no further target of a run starts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cancellation {
+    /// The reason, for people.
+    pub reason: String,
+    /// Whether commands that run are stopped too.
+    pub kills: bool,
+    /// Whether targets that are not running count as interrupted, without their report.
+    pub is_forced: bool,
+}
+
+/// One target of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    /// How far the command has got on this host.
+    pub state: TargetState,
+    /// Since when it has this state, by the clock of the region.
+    pub since: Timestamp,
+    /// Counts the changes of all targets of the run. A reader continues after the highest one that it has seen.
+    pub version: u64,
+}
+
+/// A run with all its targets. Clones share memory.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Run {
+    summary: RunSummary,
+    #[serde(with = "imbl_serde::map")]
+    targets: OrdMap<NodeName, Target>,
+    /// The targets that have not ended.
+    #[serde(with = "imbl_serde::set")]
+    open: OrdSet<NodeName>,
+    /// The highest [`Target::version`].
+    version: u64,
+    /// From this time on, targets that have not reported a result count as interrupted.
+    abandoned_at: Timestamp,
+    /// The size that counts for the limit of all runs.
+    bytes: u64,
+}
+
+impl Run {
+    pub(crate) fn new(
+        id: RunId,
+        signed: Arc<SignedRun>,
+        names: Vec<NodeName>,
+        (author, credential): (Arc<str>, Option<CredentialId>),
+        now: Timestamp,
+    ) -> Self {
+        let open: OrdSet<NodeName> = names.into_iter().collect();
+        let waiting = |(name, version): (&NodeName, u64)| (name.clone(), Target { state: TargetState::Waiting, since: now, version });
+        let targets = open.iter().zip(1..).map(waiting).collect();
+        let (count, spec) = (open.len() as u64, &signed.request.spec);
+        let expires = Timestamp(now.0.saturating_add(spec.expires_ms));
+        let abandoned_at = Timestamp(now.0.saturating_add(spec.expires_ms + spec.timeout_ms + REPORT_GRACE_MS));
+        let bytes = spec.size() as u64 + (count + 2) * TARGET_BYTES;
+        let (active, succeeded, failed, cancellation) = (0, 0, 0, None);
+        let summary = RunSummary {
+            id,
+            signed,
+            author,
+            credential,
+            time: now,
+            expires,
+            targets: count as u32,
+            active,
+            succeeded,
+            failed,
+            cancellation,
+        };
+        Run { summary, targets, open, version: count, abandoned_at, bytes }
+    }
+
+    /// Everything except the single targets.
+    pub fn summary(&self) -> &RunSummary {
+        &self.summary
+    }
+
+    /// All targets by name.
+    pub fn targets(&self) -> &OrdMap<NodeName, Target> {
+        &self.targets
+    }
+
+    /// The highest [`Target::version`].
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    /// The targets that have not ended, in the order of their names.
+    pub fn open_targets(&self) -> impl Iterator<Item = (&NodeName, &TargetState)> {
+        self.open.iter().filter_map(|name| Some((name, &self.targets.get(name)?.state)))
+    }
+
+    /// How many further targets may take the command now.
+    pub fn free_slots(&self) -> u32 {
+        match self.summary.spec().at_once {
+            0 => u32::MAX,
+            at_once => at_once.saturating_sub(self.summary.active),
+        }
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Whether a host must end this run before it takes a later one with this command.
+    pub(crate) fn blocks(&self, host: &NodeName, later: &RunSpec) -> bool {
+        let own = self.summary.spec();
+        (&own.method, &own.domain) == (&later.method, &later.domain) && self.open.contains(host)
+    }
+
+    /// The state that a report leads to. `None` if it says nothing new.
+    pub fn state_after(&self, host: &NodeName, progress: &Progress) -> Option<TargetState> {
+        let current = &self.targets.get(host)?.state;
+        let next = match progress {
+            Progress::Reached(state) => state.clone(),
+            Progress::Declined(result) if *current == TargetState::Waiting => TargetState::Ended(result.clone()),
+            Progress::Declined(_) => return None,
+        };
+        (next.rank() > current.rank() && progress.is_within_limits()).then_some(next)
+    }
+
+    /// Whether a waiting target may take the command, as far as this run is concerned.
+    pub(crate) fn may_take(&self, now: Timestamp) -> bool {
+        self.free_slots() > 0 && now < self.summary.expires
+    }
+
+    /// Moves a target forward. Adds the targets that end to `ended`.
+    pub(crate) fn advance(&mut self, host: &NodeName, state: TargetState, now: Timestamp, ended: &mut Vec<NodeName>) {
+        self.set_state(host, state, now, ended);
+        let (limit, failed) = (self.summary.spec().stop_after, self.summary.failed);
+        if limit > 0 && failed >= limit && self.summary.cancellation.is_none() && !self.summary.has_ended() {
+            let reason = format!("the run stopped after {limit} failed {}", if limit == 1 { "host" } else { "hosts" });
+            self.cancel(Cancellation { reason, kills: false, is_forced: false }, now, ended);
+        }
+    }
+
+    fn set_state(&mut self, host: &NodeName, mut state: TargetState, now: Timestamp, ended: &mut Vec<NodeName>) {
+        let Some(target) = self.targets.get_mut(host) else { return };
+        let summary = &mut self.summary;
+        if let (TargetState::Ended(result), Some(cancellation)) = (&mut state, &summary.cancellation)
+            && result.end == End::Cancelled
+        {
+            result.reason.clone_from(&cancellation.reason);
+        }
+        let is_active = |state: &TargetState| u32::from(matches!(state, TargetState::Taken { .. } | TargetState::Running));
+        summary.active = summary.active + is_active(&state) - is_active(&target.state);
+        if let Some(result) = state.result() {
+            *(if result.end == End::Done(0) { &mut summary.succeeded } else { &mut summary.failed }) += 1;
+            self.open.remove(host);
+            ended.push(host.clone());
+        }
+        self.version += 1;
+        *target = Target { state, since: now, version: self.version };
+    }
+
+    /// Ends the open targets that `is_selected` accepts.
+    fn end_all(&mut self, is_selected: impl Fn(&TargetState) -> bool, result: &TargetResult, now: Timestamp, ended: &mut Vec<NodeName>) {
+        let selected: Vec<NodeName> = self.open_targets().filter(|(_, state)| is_selected(state)).map(|(name, _)| name.clone()).collect();
+        for host in selected {
+            self.set_state(&host, TargetState::Ended(Box::new(result.clone())), now, ended);
+        }
+    }
+
+    /// Ends the waiting targets. The others end when they report it, because only they know whether their command has started.
+    pub(crate) fn cancel(&mut self, cancellation: Cancellation, now: Timestamp, ended: &mut Vec<NodeName>) {
+        if self
+            .summary
+            .cancellation
+            .as_ref()
+            .is_none_or(|known| (cancellation.kills, cancellation.is_forced) > (known.kills, known.is_forced))
+        {
+            self.summary.cancellation = Some(cancellation);
+            self.end_all(|state| *state == TargetState::Waiting, &TargetResult::new(End::Cancelled, ""), now, ended);
+        }
+    }
+
+    /// When [`Run::expire`] changes something next.
+    pub(crate) fn next_due(&self) -> Timestamp {
+        let has_waiting = self.open.len() > self.summary.active as usize;
+        if has_waiting { self.summary.expires.min(self.abandoned_at) } else { self.abandoned_at }
+    }
+
+    pub(crate) fn expire(&mut self, now: Timestamp, ended: &mut Vec<NodeName>) {
+        if self.summary.expires <= now {
+            self.end_all(|state| *state == TargetState::Waiting, &TargetResult::new(End::Expired, ""), now, ended);
+        }
+        if self.abandoned_at <= now {
+            self.end_all(
+                |_| true,
+                &TargetResult::new(End::Interrupted, "the host took the command, but never reported a result"),
+                now,
+                ended,
+            );
+        }
+    }
+
+    /// Gives the targets more time, because the region had no leader, or its clock has jumped.
+    pub(crate) fn postpone(&mut self, pause_ms: u64) {
+        self.summary.expires.0 = self.summary.expires.0.saturating_add(pause_ms);
+        self.abandoned_at.0 = self.abandoned_at.0.saturating_add(pause_ms);
+    }
+}

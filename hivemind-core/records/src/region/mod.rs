@@ -1,0 +1,12 @@
+//! A region as a node sees it: one public type, and the traits by which a Raft group drives it.
+
+pub(crate) mod file_backed;
+#[cfg(any(test, feature = "testing"))]
+pub mod fuzzing;
+#[cfg(feature = "testing")]
+mod inspection;
+pub mod query_queue;
+pub mod replicated_data;
+mod replication;
+pub(crate) mod state;
+pub(crate) mod table_copy;

@@ -1,0 +1,196 @@
+//! What a Raft group needs of the data that it replicates.
+
+use bytes::Bytes;
+use hivemind_types::error::SnapshotError;
+use hivemind_types::time::Timestamp;
+use serde::de::DeserializeOwned;
+
+use super::file_backed::FileBacked;
+use crate::request::access::{Access, AccessRules};
+use crate::state::run_table::RunTable;
+use crate::storage::ReadError;
+
+pub use crate::request::outcome::GroupOutcome;
+
+/// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
+pub trait ReplicatedData: Clone + Send + 'static {
+    /// What operators call such data, for messages. The name of the group follows.
+    const KIND: &'static str = "the Raft group";
+    /// The size after which a result is cut. The state of the group contains the recent results.
+    const MAX_RESULT_BYTES: usize = 4 << 10;
+
+    /// A question about the data.
+    type Query: DeserializeOwned + Send;
+    /// A part of the data that can change alone. A query that waits is answered again only if one of its topics has changed.
+    type Topic: Ord + Clone + Send;
+    /// How far a snapshot of the data is encoded.
+    type EncodeProgress: Default + Send;
+
+    /// Applies a command, and returns the result for the node that proposed it. `time` is the time of the log clock. Every voter must get the
+    /// same result, so this may not use a clock, randomness or settings. A result is cut after [`Self::MAX_RESULT_BYTES`].
+    fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
+
+    /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the result of [`ReplicatedData::apply`], this can
+    /// be large, because no voter remembers it. The data may have changed since the command. `None`: there is nothing to add.
+    fn complete_result(&self, _result: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Answers a query with these rights. `None`: it must wait until the data changes. If `may_wait` is false, there must be an answer. The
+    /// query may remember what it has already seen.
+    fn answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>>;
+
+    /// Answers a query that is not a [`ReplicatedData::Query`], for data whose type of queries cannot get new variants. It never waits. `None`: the
+    /// query is invalid.
+    fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Like [`ReplicatedData::apply`], for data in files. A node calls only the `try_` forms; the others unwind if a file fails.
+    ///
+    /// # Errors
+    /// [`ReadError`]. The data is not valid any more. The node goes back to a clone, and applies the command again after the repair.
+    fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
+        Ok(self.apply(command, time))
+    }
+
+    /// Like [`ReplicatedData::try_apply`] for each command in turn, which passes its result to `on_result`. The commands are parts of one
+    /// buffer, which stays in memory as long as the data keeps any of it.
+    ///
+    /// # Errors
+    /// See [`ReplicatedData::try_apply`].
+    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+        for command in commands {
+            on_result(&self.try_apply(command, time)?);
+        }
+        Ok(())
+    }
+
+    /// Like [`ReplicatedData::complete_result`].
+    ///
+    /// # Errors
+    /// [`ReadError`]. The sender hears that the outcome is unknown.
+    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.complete_result(result))
+    }
+
+    /// Like [`ReplicatedData::answer`].
+    ///
+    /// # Errors
+    /// [`ReadError`]. The node asks another voter.
+    fn try_answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.answer(query, may_wait, access))
+    }
+
+    /// Like [`ReplicatedData::answer_later`].
+    ///
+    /// # Errors
+    /// See [`ReplicatedData::try_answer`].
+    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.answer_later(query, access))
+    }
+
+    /// Tells a query that waits that none of its topics has changed up to this [`ReplicatedData::last_revision`].
+    fn skip_through(_query: &mut Self::Query, _revision: u64) {}
+
+    /// The topics for which a query waits.
+    fn topics(&self, _query: &Self::Query) -> Vec<Self::Topic> {
+        Vec::new()
+    }
+
+    /// The topics that commands have changed since the last call.
+    fn take_changes(&mut self) -> Vec<Self::Topic> {
+        Vec::new()
+    }
+
+    /// Whether the leader may append a command with these rights to the log. The data may have `max_bytes`.
+    ///
+    /// # Errors
+    /// The outcome of the refused proposal.
+    fn check(&self, _command: &[u8], _max_bytes: u64, _access: &Access<'_>) -> Result<(), GroupOutcome> {
+        Ok(())
+    }
+
+    /// Like [`ReplicatedData::check`], for data that can decode a command without copying its parts. A node calls only this form.
+    ///
+    /// # Errors
+    /// The outcome of the refused proposal.
+    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        self.check(command, max_bytes, access)
+    }
+
+    /// A command that the leader must propose now, because a time has come.
+    fn due_command(&self, _time: Timestamp) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// A command that the leader must propose now, because of the limit of the data, or because the cluster has enabled a feature.
+    fn upkeep_command(&self, _max_bytes: u64, _has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// A command that the leader must propose because members have left or failed. The leader asks a few times per second.
+    fn membership_command(&self, _rules: &AccessRules) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// The first command that each new leader proposes. It proposes the command again after its wall clock has jumped ahead. In both cases, the
+    /// time between this command and the one before says nothing about the time that has passed.
+    fn begin_term_command() -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Lasting problems, for operators. Their texts must not change while they last. `name` is the name of the group.
+    fn problems(&self, _name: &str, _max_bytes: u64) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Describes what changed after a time of the log clock, for operators. At most `max` changes.
+    fn changes_after(&self, _time: Timestamp, _max: usize) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The cluster continues after it lost the majority of its voters, and perhaps some commands. The data contains only committed ones.
+    /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
+    fn begin_generation(&mut self, _steps: u16) {}
+
+    /// The number of the last change, if the data counts its changes.
+    fn last_revision(&self) -> u64 {
+        0
+    }
+
+    /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group. Other copies may have used all numbers up to
+    /// `revision`.
+    fn continue_above(&mut self, _revision: u64) {
+        self.begin_generation(1);
+    }
+
+    /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].
+    fn in_new_generation(&self, command: Bytes) -> Bytes {
+        command
+    }
+
+    /// Appends the next part of a snapshot, with about `budget` bytes. Returns whether the snapshot is complete.
+    fn encode_part(&self, progress: &mut Self::EncodeProgress, budget: usize, bytes: &mut Vec<u8>) -> bool;
+
+    /// Decodes a snapshot.
+    ///
+    /// # Errors
+    /// [`SnapshotError`] if the bytes are not a valid snapshot.
+    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
+
+    /// Set if the data can keep a part of itself in files. Only regions do.
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        None
+    }
+
+    /// See [`ReplicatedData::file_backed`].
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        None
+    }
+
+    /// The runs that the machine dispatches. Only regions have any.
+    fn run_table(&self) -> Option<&RunTable> {
+        None
+    }
+}

@@ -1,0 +1,153 @@
+//! Passes the calls of a Raft group to the handlers of a region.
+
+use bytes::Bytes;
+use hivemind_types::error::SnapshotError;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::codec;
+
+use super::file_backed::FileBacked;
+use super::replicated_data::ReplicatedData;
+use super::state::RegionState;
+use crate::handlers::admission::Admission;
+use crate::handlers::queries::{self, Reader};
+use crate::handlers::{apply_batch, later_queries, problems, upkeep};
+use crate::model::{ReadStart, RegionTopic, Revision};
+use crate::request::access::{Access, AccessRules};
+use crate::request::command::RegionCommand;
+use crate::request::later;
+use crate::request::outcome::GroupOutcome;
+use crate::request::query::RegionQuery;
+use crate::state::snapshot;
+use crate::storage::ReadError;
+
+impl ReplicatedData for RegionState {
+    const KIND: &'static str = "the region";
+    /// A conflict names its key, whose stored form can have a little more than 16 KiB.
+    const MAX_RESULT_BYTES: usize = 20 << 10;
+
+    type Query = RegionQuery;
+    type Topic = RegionTopic;
+    type EncodeProgress = snapshot::Progress;
+
+    fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
+        self.try_apply(command, time).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
+        let mut applier = self.applier()?;
+        // The leader appends only commands that it can decode, and only with features that all voters have.
+        let operation = later::decode_operation(command).expect("the command is not of a newer version");
+        applier.result_of(operation, time)
+    }
+
+    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+        let applier = self.applier()?;
+        let operations = commands.iter().map(|command| later::borrow_operation(command).expect("the command is not of a newer version"));
+        apply_batch::apply_all(applier, operations.collect(), time, on_result)
+    }
+
+    fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
+        self.try_complete_result(result).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        later_queries::add_records(&self.data, result)
+    }
+
+    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        let operation = later::decode_operation(command).ok_or(GroupOutcome::Invalid)?;
+        Admission::new(&self.data, self.jobs.as_deref(), max_bytes, access).admit(&operation)
+    }
+
+    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        let operation = later::borrow_operation(command).ok_or(GroupOutcome::Invalid)?;
+        Admission::new(&self.data, self.jobs.as_deref(), max_bytes, access).admit(&operation)
+    }
+
+    fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
+        upkeep::due_command(&self.data, time)
+    }
+
+    fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
+        upkeep::upkeep_command(self.data.streams.rules(), &self.room(max_bytes), has_feature)
+    }
+
+    fn membership_command(&self, rules: &AccessRules) -> Option<Vec<u8>> {
+        upkeep::membership_command(&self.data.sessions, rules)
+    }
+
+    fn begin_term_command() -> Option<Vec<u8>> {
+        Some(codec::encode(&RegionCommand::BeginTerm))
+    }
+
+    fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
+        self.try_answer(query, may_wait, access).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(Reader::new(&self.data, access).answer(query, may_wait)?.map(|answer| codec::encode_exact(&answer)))
+    }
+
+    fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
+        self.try_answer_later(query, access).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        later::decode(query).map(|query| Ok(codec::encode(&later_queries::answer_later_query(&self.data, query, access)?))).transpose()
+    }
+
+    fn skip_through(query: &mut RegionQuery, revision: u64) {
+        if let RegionQuery::Records { from: ReadStart::After(position), .. } = query {
+            position.0 = position.0.max(revision);
+        }
+    }
+
+    fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
+        queries::topics_of(&self.data.streams, query)
+    }
+
+    fn take_changes(&mut self) -> Vec<RegionTopic> {
+        self.data.streams.take_changes()
+    }
+
+    fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
+        problems::list(&self.data, &self.room(max_bytes), name)
+    }
+
+    fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String> {
+        problems::changes_after(&self.data.streams, time, max)
+    }
+
+    fn in_new_generation(&self, command: Bytes) -> Bytes {
+        let Some(recovery) = self.data.streams.revisions.last_recovery() else { return command };
+        later::change_revisions(&command, |revision| recovery.renumber(revision)).map_or(command, Bytes::from)
+    }
+
+    fn begin_generation(&mut self, steps: u16) {
+        self.data.streams.revisions.skip(steps, Revision(0));
+    }
+
+    fn last_revision(&self) -> u64 {
+        self.revision().0
+    }
+
+    fn continue_above(&mut self, revision: u64) {
+        self.data.streams.revisions.skip(1, Revision(revision));
+    }
+
+    fn encode_part(&self, progress: &mut snapshot::Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
+        snapshot::encode_part(&self.data, progress, budget, bytes).unwrap_or_else(ReadError::raise)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
+        Ok(RegionState { data: snapshot::decode(bytes)?, jobs: None })
+    }
+
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        Some(self)
+    }
+
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        Some(self)
+    }
+}

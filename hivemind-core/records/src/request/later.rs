@@ -1,0 +1,473 @@
+//! The codec of commands, and the commands and queries that were added after the first release.
+//!
+//! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get variants. A later
+//! request begins with a byte that is not the number of a variant. All need the feature
+//! [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier version never sees one.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::ids::NodeName;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::codec;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::command::{RegionCommand, RegionResult};
+use super::error::RegionError;
+use super::operation::{MAX_BATCH, Operation, Rules, Upkeep};
+use super::query::{RegionAnswer, RegionQuery};
+use crate::model::{MAX_COMMAND_BYTES, NewRecord, Record, Revision, RevisionSet, StreamName, Subject};
+
+pub use super::access::{ANONYMOUS, CredentialTie, MemberTie};
+pub use super::browse::{ChangeQuery, Changes, Folder, Moment};
+pub use super::entries::{Entries, EntryQuery};
+pub use super::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
+pub use super::queue::{QueueLength, QueueReport, QueuedBatch, QueuedEvent};
+pub use super::retry::{RequestKey, RequestStep, Sender};
+pub use super::session::{Session, SessionCommand};
+pub use super::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
+pub use crate::model::{Attributes, Entry, PROTECTED, SESSIONS_TABLE, SessionId, SessionIdError};
+
+const MARKER: u8 = 200;
+const ROOM_MARKER: u8 = 201;
+const OUTCOME_MARKER: u8 = 202;
+const REPEATED_MARKER: u8 = 203;
+/// The maximum size of an encoded request.
+const MAX_BYTES: usize = MAX_COMMAND_BYTES;
+/// The maximum size of an encoded result.
+const MAX_RESULT_BYTES: usize = 4 << 20;
+
+/// A change of a region. Decode its result with [`decode_result`]. Add variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LaterCommand {
+    /// The region uses the rules and the format of the feature from now on. The leader proposes it.
+    Upgrade,
+    /// Removes the oldest former versions of keys, because the region needs room. The leader proposes it.
+    TrimHistory {
+        /// The size of the records to remove, in bytes.
+        bytes: u64,
+    },
+    /// Sets the number of former versions of each key that a table keeps beyond its limits.
+    KeepVersions {
+        /// The table that has the keys.
+        stream: StreamName,
+        /// At most [`MAX_VERSIONS`](crate::MAX_VERSIONS).
+        versions: u32,
+    },
+    /// Starts the timeout of records again that a reader still works on. Records that it does not have any more are ignored.
+    Extend {
+        /// The stream of the consumer.
+        stream: StreamName,
+        /// The consumer from which the records were fetched.
+        consumer: StreamName,
+        /// The reader, as in [`RegionCommand::Fetch`].
+        reader: Arc<str>,
+        /// The revisions of the records that need more time.
+        revisions: Vec<Revision>,
+    },
+    /// A [`RegionCommand::Fetch`] whose result also has the records. It delivers only as many as fit in one answer.
+    WithRecords(RegionCommand),
+    /// The region uses the rules and the format of the feature `sessions` from now on. The leader proposes it. The next two need it.
+    BeginSessions,
+    /// Changes the sessions, in the name of an author.
+    Session(SessionCommand, Arc<str>),
+    /// Runs a transaction that writes, in the name of an author. Decode its result with [`decode_outcome`].
+    Transact(Transaction, Arc<str>),
+    /// The region uses the rules and the format of the feature `records-3` from now on. The leader proposes it. The next ones need it.
+    BeginPacing,
+    /// Deletes a key, and removes its former values from the history and from the disks. Needs the right `admin`.
+    ///
+    /// The result is [`RegionResult::Done`] if no value was left. Otherwise it is [`RegionResult::Written`], with the number of values that it
+    /// has removed. A key can have more than one command removes, so repeat it until it is done.
+    Purge {
+        /// The table that has the key.
+        stream: StreamName,
+        /// The key. It need not exist any more.
+        key: Subject,
+        /// The credential or node that deletes it.
+        author: Arc<str>,
+    },
+    /// Sets the revisions of these streams that no voter can read. It destroys nothing. The leader proposes it.
+    MarkLost(Vec<(StreamName, RevisionSet)>),
+    /// Takes lost records from a backup, and ignores others. The result is [`RegionResult::Written`] with their number. Needs the right
+    /// `admin`, and the answer of every voter.
+    RestoreLost {
+        /// The stream that has lost them.
+        stream: StreamName,
+        /// From [`RegionState::entries_for_salvage`](crate::RegionState::entries_for_salvage).
+        entries: Vec<Entry>,
+    },
+    /// Continues without the lost records of a stream. Needs the same as [`LaterCommand::RestoreLost`].
+    GiveUpLost {
+        /// The stream that has lost them.
+        stream: StreamName,
+        /// [`Loss::revisions`]. If they have changed, the command is refused.
+        revisions: RevisionSet,
+    },
+    /// Like [`LaterCommand::Session`]. A new session belongs to the credential of the request.
+    OwnedSession(SessionCommand, Arc<str>, CredentialTie),
+    /// Closes the records of a log to all but the credentials that name it, or opens them again. Needs the right `admin`.
+    ProtectLog {
+        /// The log. Only `events` need not exist yet.
+        stream: StreamName,
+        /// Whether it is protected from now on.
+        is_protected: bool,
+    },
+    /// Applies a command, unless the region has done so for this step. [`first_result`] tells the two cases apart.
+    Once {
+        /// Its place in a request.
+        step: RequestStep,
+        /// The answer to the request, if it is known already and has no values. It is saved unless the command is refused.
+        answer: Option<Bytes>,
+        /// Any other encoded command.
+        command: Bytes,
+    },
+    /// Saves the answer to a request. The result is [`RegionResult::Written`], with the number 0 if the request has an answer already.
+    SaveAnswer {
+        /// The request that has got it.
+        request: RequestKey,
+        /// In any encoding that all nodes know.
+        answer: Bytes,
+        /// Whether it can contain the value of a record. Then a purge erases it.
+        has_values: bool,
+    },
+    /// Appends those events of a host's queue that the region does not have yet. It and the next ones need the feature `sites`.
+    ///
+    /// The result is [`RegionResult::Written`], with the number of consecutive events that the region has from the first one on.
+    WriteQueued(QueuedBatch),
+    /// Notes the length of a host's queue.
+    ReportQueue {
+        /// The host that sends the command.
+        host: NodeName,
+        /// Its events for all regions.
+        length: QueueLength,
+    },
+    /// Replaces the ties of sessions that the cluster has released, and that their site has kept. The leader proposes it.
+    RenewTies(Vec<(SessionId, MemberTie)>),
+}
+
+impl From<RegionCommand> for Operation {
+    fn from(command: RegionCommand) -> Self {
+        match command {
+            RegionCommand::ConfigureStream { stream, config, is_new } => Operation::ConfigureStream { stream, config, is_new },
+            RegionCommand::DeleteStream { stream } => Operation::DeleteStream { stream },
+            RegionCommand::Write { stream, records, author, batch } => {
+                Operation::Write { stream, records: records.into(), author: author.into(), batch }
+            }
+            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => Operation::Renew { stream, subject, revision, lifetime_ms },
+            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
+                Operation::ConfigureConsumer { stream, consumer, config, start }
+            }
+            RegionCommand::DeleteConsumer { stream, consumer } => Operation::DeleteConsumer { stream, consumer },
+            RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
+                Operation::Fetch { stream, consumer, reader, settled, max, with_records: false }
+            }
+            RegionCommand::Expire => Operation::Upkeep(Upkeep::Expire),
+            RegionCommand::BeginTerm => Operation::Upkeep(Upkeep::BeginTerm),
+            RegionCommand::Runs(command) => Operation::Runs(command),
+        }
+    }
+}
+
+/// `None`: the bytes are malformed, or of a newer version.
+pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
+    decode_part(bytes, false)
+}
+
+/// Explains why a leader has taken an encoded command for invalid, if the reason is a long subject.
+pub fn refusal_of_long_subject(command: &[u8]) -> Option<RegionError> {
+    decode_operation(command)?.check_released_lengths().err()
+}
+
+/// Like [`decode_operation`], but the records of a write borrow their bodies from the command.
+pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
+    borrow_write(command).or_else(|| borrow_step(command)).or_else(|| decode_operation(command))
+}
+
+/// Reads the fields of a [`RegionCommand::Write`] in their order.
+fn borrow_write(command: &Bytes) -> Option<Operation> {
+    const VARIANT: u8 = 2;
+    let rest = &mut command.strip_prefix(&[VARIANT])?;
+    let (stream, count) = codec::take::<(StreamName, usize), MAX_BYTES>(rest).ok()?;
+    // Within these limits, the other decoder accepts the same commands.
+    if count > MAX_BATCH || command.len() > MAX_BYTES / 2 {
+        return None;
+    }
+    let mut records = SmallVec::with_capacity(count);
+    for _ in 0..count {
+        let (subject, body, expected, lifetime_ms, is_deletion) = codec::take::<_, MAX_BYTES>(rest).ok()?;
+        records.push(NewRecord { subject, body: command.slice_ref(body), expected, lifetime_ms, is_deletion });
+    }
+    let (author, batch) = codec::take::<(&str, _), MAX_BYTES>(rest).ok()?;
+    rest.is_empty().then(|| Operation::Write { stream, records, author: author.into(), batch })
+}
+
+/// Like [`borrow_write`], for a write in a [`LaterCommand::Once`].
+fn borrow_step(command: &Bytes) -> Option<Operation> {
+    const VARIANT: u8 = 15;
+    let rest = &mut command.strip_prefix(&[MARKER, VARIANT]).filter(|_| command.len() <= MAX_BYTES / 2)?;
+    let (step, answer, write) = codec::take::<_, MAX_BYTES>(rest).ok()?;
+    let operation = Box::new(borrow_write(&command.slice_ref(write))?);
+    rest.is_empty().then_some(Operation::Once { step, answer, operation })
+}
+
+/// A step cannot contain further steps.
+fn decode_part(bytes: &[u8], is_step: bool) -> Option<Operation> {
+    if !bytes.starts_with(&[MARKER]) {
+        return codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok().map(Operation::from);
+    }
+    Some(match decode(bytes)? {
+        LaterCommand::Upgrade => Operation::Upkeep(Upkeep::Begin(Rules::Versions)),
+        LaterCommand::BeginSessions => Operation::Upkeep(Upkeep::Begin(Rules::Sessions)),
+        LaterCommand::BeginPacing => Operation::Upkeep(Upkeep::Begin(Rules::Paced)),
+        LaterCommand::TrimHistory { bytes } => Operation::Upkeep(Upkeep::TrimHistory { bytes }),
+        LaterCommand::RenewTies(ties) => Operation::Upkeep(Upkeep::RenewTies(ties)),
+        LaterCommand::MarkLost(streams) => Operation::Upkeep(Upkeep::MarkLost(streams)),
+        LaterCommand::KeepVersions { stream, versions } => Operation::KeepVersions { stream, versions },
+        LaterCommand::Extend { stream, consumer, reader, revisions } => Operation::Extend { stream, consumer, reader, revisions },
+        LaterCommand::WithRecords(RegionCommand::Fetch { stream, consumer, reader, settled, max }) => {
+            Operation::Fetch { stream, consumer, reader, settled, max, with_records: true }
+        }
+        LaterCommand::WithRecords(_) => return None,
+        LaterCommand::Session(command, author) => Operation::Session { command, author, owner: None },
+        LaterCommand::OwnedSession(command, author, owner) => Operation::Session { command, author, owner: Some(owner) },
+        LaterCommand::ProtectLog { stream, is_protected } => Operation::ProtectLog { stream, is_protected },
+        LaterCommand::Once { .. } if is_step => return None,
+        LaterCommand::Once { step, answer, command } => Operation::Once { step, answer, operation: Box::new(decode_part(&command, true)?) },
+        LaterCommand::SaveAnswer { request, answer, has_values } => Operation::SaveAnswer { request, answer, has_values },
+        LaterCommand::Transact(transaction, author) => Operation::Transact(transaction, author),
+        LaterCommand::WriteQueued(batch) => Operation::WriteQueued(Box::new(batch)),
+        LaterCommand::ReportQueue { host, length } => Operation::ReportQueue { host, length },
+        LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
+        LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },
+        LaterCommand::GiveUpLost { stream, revisions } => Operation::GiveUpLost { stream, revisions },
+    })
+}
+
+/// Changes each revision that an encoded command expects. `None`: it stays as it is.
+pub(crate) fn change_revisions(bytes: &[u8], change: impl FnMut(&mut Revision)) -> Option<Vec<u8>> {
+    let Some(mut command) = decode::<LaterCommand>(bytes) else {
+        let mut command = codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok()?;
+        command.revisions_mut().for_each(change);
+        return Some(codec::encode(&command));
+    };
+    match &mut command {
+        LaterCommand::Transact(transaction, _) => transaction.revisions_mut().for_each(change),
+        LaterCommand::Once { command, .. } => *command = change_revisions(command, change)?.into(),
+        LaterCommand::WithRecords(fetch) => fetch.revisions_mut().for_each(change),
+        _ => return None,
+    }
+    Some(encode(&command))
+}
+
+/// The result of [`LaterCommand::WithRecords`], unless it was refused.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ResultWithRecords {
+    pub(crate) stream: StreamName,
+    pub(crate) result: RegionResult,
+    /// Empty in the result that all voters remember. The voter that sends the result adds them.
+    pub(crate) records: Vec<Arc<Record>>,
+}
+
+/// A question about a region. It never waits. Add variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LaterQuery {
+    /// Asks [`RegionQuery::Newest`] about a table as it was. If the history does not reach back that far, the answer has a gap and no records.
+    At {
+        /// The revision of the state.
+        revision: Revision,
+        /// The question.
+        query: RegionQuery,
+    },
+    /// The number of former versions of each key that a table keeps. Answered with [`LaterAnswer::Versions`].
+    Versions {
+        /// The table.
+        stream: StreamName,
+    },
+    /// The last changes in all tables that the sender may read. Answered with [`LaterAnswer::Changes`].
+    Changes(ChangeQuery),
+    /// The keys and folders that start with a text. Answered with [`LaterAnswer::Folder`].
+    Folder {
+        /// The table.
+        stream: StreamName,
+        /// The folder with its final slash, and perhaps the beginning of a name.
+        prefix: String,
+        /// [`Folder::next`] of the last page, or empty.
+        after: String,
+        /// The maximum number of names, up to 1,000.
+        limit: u32,
+    },
+    /// How many records a stream got in some intervals. Answered with [`LaterAnswer::Written`].
+    Written {
+        /// The log or table.
+        stream: StreamName,
+        /// The ends of up to 120 intervals, after the start of the first one.
+        times: Vec<Timestamp>,
+    },
+    /// Keys with their attributes. Answered with [`LaterAnswer::Entries`].
+    Entries(EntryQuery),
+    /// Runs a transaction that only reads. Answered with [`LaterAnswer::Outcome`].
+    Transact(Transaction),
+    /// The records that no voter can read. Answered with [`LaterAnswer::Losses`]. Needs the feature `records-3`.
+    Losses,
+    /// What [`LaterCommand::SaveAnswer`] has saved. Answered with [`LaterAnswer::SavedAnswer`]. It and the next ones need `records-3`.
+    SavedAnswer(RequestKey),
+    /// Whether a log is protected. Answered with [`LaterAnswer::IsProtected`].
+    IsProtected(StreamName),
+    /// The newest event of a subject that begins with the name of the asking host. It needs no grant. Answered with [`LaterAnswer::OwnEvent`].
+    OwnEvent(Subject),
+    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and the next ones need the feature `sites`.
+    Queues,
+    /// The revision that divides the records of a stream by their arrival before or after a time. Answered with
+    /// [`LaterAnswer::Revision`].
+    RevisionBefore(StreamName, Timestamp),
+    /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. Answered with [`LaterAnswer::OwnSessions`].
+    OwnSessions,
+}
+
+/// The answer to a [`LaterQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LaterAnswer {
+    /// Records, or a refusal.
+    Answer(RegionAnswer),
+    /// See [`LaterCommand::KeepVersions`].
+    Versions(u32),
+    /// See [`LaterQuery::Changes`].
+    Changes(Changes),
+    /// See [`LaterQuery::Folder`].
+    Folder(Folder),
+    /// The number of records in each interval.
+    Written(Vec<u64>),
+    /// See [`LaterQuery::Entries`].
+    Entries(Entries),
+    /// See [`LaterQuery::Transact`].
+    Outcome(Outcome),
+    /// One for each stream with lost records that the sender may read.
+    Losses(Vec<Loss>),
+    /// See [`LaterQuery::SavedAnswer`].
+    SavedAnswer(Option<Bytes>),
+    /// See [`LaterQuery::IsProtected`].
+    IsProtected(bool),
+    /// See [`LaterQuery::OwnEvent`].
+    OwnEvent(Option<Arc<Record>>),
+    /// See [`LaterQuery::Queues`].
+    Queues(Vec<QueueReport>),
+    /// See [`LaterQuery::RevisionBefore`]. 0 if no record arrived before the time.
+    Revision(Revision),
+    /// See [`LaterQuery::OwnSessions`].
+    OwnSessions(Vec<SessionId>),
+}
+
+/// The records of a stream that no voter can read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Loss {
+    /// The stream that has lost them.
+    pub stream: StreamName,
+    /// Each record has one of these revisions. The others belong to other streams, or to removed records.
+    pub revisions: RevisionSet,
+    /// The number of records that the answering voter misses.
+    pub records: u64,
+}
+
+/// Encodes a [`LaterCommand`] or a [`LaterQuery`].
+pub fn encode(request: &impl Serialize) -> Vec<u8> {
+    codec::encode_exact(&(MARKER, request))
+}
+
+/// A number that is equal for all encoded commands of one variant.
+pub fn kind_of(command: &[u8]) -> u16 {
+    match *command {
+        [MARKER, variant, ..] => u16::from_be_bytes([MARKER, variant]),
+        [variant, ..] => variant.into(),
+        [] => 0,
+    }
+}
+
+pub(crate) fn mark_as_repeated(result: &[u8]) -> Vec<u8> {
+    [&[REPEATED_MARKER], result].concat()
+}
+
+/// If a [`LaterCommand::Once`] was a repetition, returns the first result. Otherwise `result` is the plain result of its command.
+pub fn first_result(result: &[u8]) -> Option<&[u8]> {
+    result.strip_prefix(&[REPEATED_MARKER])
+}
+
+/// Decodes the result of any command, and the records that come with it. `None`: it is malformed.
+pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
+    match bytes.strip_prefix(&[MARKER]) {
+        Some(bytes) => codec::decode::<ResultWithRecords, MAX_RESULT_BYTES>(bytes).ok().map(|found| (found.result, found.records)),
+        None => codec::decode::<RegionResult, MAX_RESULT_BYTES>(bytes).ok().map(|result| (result, Vec::new())),
+    }
+}
+
+pub(crate) fn encode_outcome(table: &StreamName, outcome: &Outcome) -> Vec<u8> {
+    codec::encode(&(OUTCOME_MARKER, table, outcome))
+}
+
+/// Decodes the result of a transaction, with its table. `None` if it was refused: [`decode_result`] says why.
+pub fn decode_outcome(bytes: &[u8]) -> Option<(StreamName, Outcome)> {
+    codec::decode::<_, MAX_RESULT_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
+}
+
+/// Tells the leader how much [room](crate::store::Files::room) a voter has.
+pub fn encode_room(bytes: i64) -> Vec<u8> {
+    codec::encode(&(ROOM_MARKER, bytes))
+}
+
+/// The reverse of [`encode_room`].
+pub fn decode_room(query: &[u8]) -> Option<i64> {
+    codec::decode::<i64, MAX_BYTES>(query.strip_prefix(&[ROOM_MARKER])?).ok()
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    codec::decode::<T, MAX_BYTES>(bytes.strip_prefix(&[MARKER])?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_later_requests_is_as_released() {
+        let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8).with::<LaterCommand>("Command");
+        let added = [
+            "LaterCommand::BeginPacing",
+            "LaterCommand::Purge",
+            "LaterCommand::MarkLost",
+            "LaterCommand::RestoreLost",
+            "LaterCommand::GiveUpLost",
+            "LaterCommand::OwnedSession",
+            "LaterCommand::ProtectLog",
+            "LaterCommand::Once",
+            "LaterCommand::SaveAnswer",
+            "LaterQuery::Losses",
+            "LaterQuery::SavedAnswer",
+            "LaterQuery::IsProtected",
+            "LaterQuery::OwnEvent",
+            "LaterAnswer::SavedAnswer",
+            "LaterAnswer::IsProtected",
+            "LaterAnswer::OwnEvent",
+            "LaterAnswer::Losses",
+        ];
+        let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature records-3"));
+        let added = [
+            "LaterCommand::WriteQueued",
+            "LaterCommand::ReportQueue",
+            "LaterCommand::RenewTies",
+            "LaterQuery::Queues",
+            "LaterQuery::RevisionBefore",
+            "LaterQuery::OwnSessions",
+            "LaterAnswer::Queues",
+            "LaterAnswer::Revision",
+            "LaterAnswer::OwnSessions",
+        ];
+        let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature sites"));
+        format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();
+    }
+}

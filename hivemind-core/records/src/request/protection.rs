@@ -1,0 +1,48 @@
+//! Protection closes a path of a table, or a whole log, to those with a grant on everything.
+//!
+//! It is a property of the stream, and only a command that does nothing else ends it. A table also shows each protected path as a *mark*, a
+//! record below [`PROTECTED`](crate::model::PROTECTED). So lists, exports and the copies on hosts get the paths in the same order as the keys.
+
+use hivemind_types::wire::grants::Right;
+
+use super::access::{Access, AccessError};
+use super::key_rights::{KeyRights, covers};
+use crate::model::StreamName;
+
+/// The target of the log lines about reads of protected keys. Only the voter that answers knows both the keys and the reader.
+pub const AUDIT_READ: &str = "hivemind::audit::read";
+
+/// The target of the log lines about changes that need the right `admin`.
+pub const AUDIT_CHANGE: &str = "hivemind::audit::change";
+
+/// What a list of keys lacks, because its reader has no grant for it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LeftOut {
+    /// Protected paths. They need not have any keys.
+    pub protected: Vec<String>,
+    /// Whether the reader has grants only on some paths, and has asked for more.
+    pub outside_grants: bool,
+}
+
+impl LeftOut {
+    /// What a reader does not get of the keys with a prefix. `protected` has the sorted paths of the table.
+    ///
+    /// # Errors
+    /// The reader may not read any key.
+    pub fn of(access: &Access<'_>, table: &StreamName, prefix: &str, protected: &[String]) -> Result<Self, AccessError> {
+        let rights = KeyRights::new(access, Right::Read, table.as_str(), Some(protected))?;
+        let closed = protected.iter().filter(|path| path.starts_with(prefix) && !rights.allows(path));
+        Ok(LeftOut { protected: closed.cloned().collect(), outside_grants: !rights.allows_folder(prefix) })
+    }
+
+    /// Whether the list is whole.
+    pub fn is_empty(&self) -> bool {
+        self.protected.is_empty() && !self.outside_grants
+    }
+}
+
+/// Whether a key that starts with `prefix` can be at or below a path.
+pub fn prefix_meets_path(prefix: &str, path: &str) -> bool {
+    path.starts_with(prefix) || covers(path, prefix)
+}

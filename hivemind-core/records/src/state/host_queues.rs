@@ -1,0 +1,75 @@
+//! The events that hosts have queued, and the lengths of their queues.
+//!
+//! A host gives each event an id. The ids of one process are consecutive, and begin at a random number. The region remembers the ranges of
+//! ids that it has written, by the name of the host. They depend neither on time nor on the records, so a host can repeat a batch at any time.
+
+use std::ops::Range;
+
+use hivemind_types::ids::NodeName;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::imbl_serde;
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use crate::request::queue::{QueueLength, QueueReport};
+
+/// The maximum number of hosts. Beyond it, the host that was silent for the longest time is forgotten.
+const MAX_HOSTS: usize = 20_000;
+/// The maximum number of ranges of one host. It repeats only its last batches, which are in the newest range.
+const MAX_RANGES: usize = 64;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct HostQueue {
+    /// The ids that were written. No two ranges touch, and the range that has grown last is at the end.
+    written: Vec<Range<u128>>,
+    length: QueueLength,
+    heard: Timestamp,
+}
+
+/// What a region knows about the queues of all hosts.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct HostQueues(#[serde(with = "imbl_serde::map")] OrdMap<NodeName, HostQueue>);
+
+impl HostQueues {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The number of consecutive ids from `id` on that were written.
+    pub(crate) fn written_from(&self, host: &NodeName, id: u128) -> u128 {
+        let range = self.0.get(host).and_then(|queue| queue.written.iter().rfind(|range| range.contains(&id)));
+        range.map_or(0, |range| range.end - id)
+    }
+
+    pub(crate) fn add_written(&mut self, host: &NodeName, mut ids: Range<u128>, now: Timestamp) {
+        let written = &mut self.hear(host, now).written;
+        while let Some(at) = written.iter().position(|range| range.start <= ids.end && ids.start <= range.end) {
+            let touching = written.remove(at);
+            ids = ids.start.min(touching.start)..ids.end.max(touching.end);
+        }
+        if written.len() >= MAX_RANGES {
+            written.remove(0);
+        }
+        written.push(ids);
+    }
+
+    pub(crate) fn set_length(&mut self, host: &NodeName, length: QueueLength, now: Timestamp) {
+        self.hear(host, now).length = length;
+    }
+
+    pub(crate) fn reports(&self) -> Vec<QueueReport> {
+        self.0.iter().map(|(host, queue)| QueueReport { host: host.clone(), length: queue.length, time: queue.heard }).collect()
+    }
+
+    fn hear(&mut self, host: &NodeName, now: Timestamp) -> &mut HostQueue {
+        if self.0.len() >= MAX_HOSTS
+            && !self.0.contains_key(host)
+            && let Some(oldest) = self.0.iter().min_by_key(|(_, queue)| queue.heard).map(|(name, _)| name.clone())
+        {
+            self.0.remove(&oldest);
+        }
+        let queue = self.0.entry(host.clone()).or_default();
+        queue.heard = now;
+        queue
+    }
+}

@@ -1,0 +1,14 @@
+//! The replicated state of a region, with one type for each subject.
+
+pub(crate) mod data;
+pub(crate) mod host_queues;
+pub(crate) mod protected_logs;
+pub(crate) mod receipts;
+mod recent;
+pub(crate) mod revisions;
+mod run_audit;
+pub(crate) mod run_table;
+pub(crate) mod session_owners;
+pub(crate) mod sessions;
+pub(crate) mod snapshot;
+pub(crate) mod streams;

@@ -1,0 +1,149 @@
+//! What a region remembers of its last requests, and for how long.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::recent::Recent;
+use crate::request::retry::{RequestKey, RequestStep, digest};
+
+/// Nothing stays longer than this: ten minutes.
+const MAX_AGE_MS: u64 = 600_000;
+/// The maximum number of entries that one command removes.
+const MAX_REMOVED: usize = 4_096;
+/// The leader lets old entries gather for this time, so that each does not need a command.
+const SWEEP_DELAY_MS: u64 = 10_000;
+/// Above this size of all receipts, the leader refuses new steps. Forgetting a receipt early would apply its command twice.
+const MAX_RECEIPT_BYTES: u64 = 128 << 20;
+/// The maximum size of an answer that stays with the receipts.
+const MAX_LASTING_ANSWER_BYTES: usize = 4 << 10;
+
+const RECEIPTS: Retention = Retention { min_age_ms: 60_000, usual_bytes: 4 << 20, max_bytes: u64::MAX };
+/// The minimum lets a voter send the results of all commands that it has applied together.
+const CONTENTS: Retention = Retention { min_age_ms: 2_000, usual_bytes: 16 << 20, max_bytes: 128 << 20 };
+
+struct Retention {
+    /// The age at which an entry goes if all exceed `usual_bytes`.
+    min_age_ms: u64,
+    usual_bytes: u64,
+    /// Above this size, the oldest entries go at any age.
+    max_bytes: u64,
+}
+
+impl Retention {
+    /// When the oldest entry goes.
+    fn next_end<V: Clone + AsRef<[u8]>>(&self, entries: &Recent<V>) -> Option<u64> {
+        let age = match entries.bytes() {
+            bytes if bytes > self.max_bytes => 0,
+            bytes if bytes > self.usual_bytes => self.min_age_ms,
+            _ => MAX_AGE_MS,
+        };
+        Some(entries.oldest_time()?.saturating_add(age))
+    }
+
+    fn sweep<V: Clone + AsRef<[u8]>>(&self, entries: &mut Recent<V>, time: u64) {
+        for _ in 0..MAX_REMOVED {
+            if self.next_end(entries).is_none_or(|end| end > time) {
+                return;
+            }
+            entries.remove_oldest();
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Receipt {
+    /// It has revisions, but no values.
+    pub(crate) result: Arc<[u8]>,
+    /// Set if the command was refused.
+    pub(crate) refused_attempt: Option<u32>,
+}
+
+impl AsRef<[u8]> for Receipt {
+    fn as_ref(&self) -> &[u8] {
+        &self.result
+    }
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Receipts {
+    steps: Recent<Receipt>,
+    /// The answers and results that can contain values. Without them, a repetition still has no effect.
+    contents: Recent<Bytes>,
+    /// The time without a leader, in which no client could repeat a request. It does not count.
+    paused_ms: u64,
+}
+
+impl Receipts {
+    fn time(&self, now: Timestamp) -> u64 {
+        now.0.saturating_sub(self.paused_ms)
+    }
+
+    /// The result of a step that must not be applied again.
+    pub(crate) fn result_of(&self, step: &RequestStep) -> Option<&[u8]> {
+        let receipt = self.steps.get(step.digest())?;
+        receipt.refused_attempt.is_none_or(|refused| step.attempt <= refused).then_some(&receipt.result)
+    }
+
+    pub(crate) fn add(&mut self, step: &RequestStep, receipt: Receipt, now: Timestamp) {
+        self.steps.insert(step.digest(), self.time(now), receipt);
+        self.sweep(now);
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.steps.bytes() >= MAX_RECEIPT_BYTES
+    }
+
+    pub(crate) fn answer_to(&self, request: &RequestKey) -> Option<Bytes> {
+        let lasting = self.steps.get(request.digest()).map(|receipt| Bytes::copy_from_slice(&receipt.result));
+        lasting.or_else(|| self.contents.get(request.digest()).cloned())
+    }
+
+    /// Returns false if the request has an answer already. An answer without values lasts as long as a receipt: a refusal may have no other.
+    pub(crate) fn save_answer(&mut self, request: &RequestKey, answer: Bytes, has_values: bool, now: Timestamp) -> bool {
+        if self.answer_to(request).is_some() {
+            return false;
+        }
+        if has_values || answer.len() > MAX_LASTING_ANSWER_BYTES || self.is_full() {
+            self.contents.insert(request.digest(), self.time(now), answer);
+        } else {
+            self.steps.insert(request.digest(), self.time(now), Receipt { result: answer[..].into(), refused_attempt: None });
+        }
+        self.sweep(now);
+        true
+    }
+
+    /// The result of a transaction with its values.
+    pub(crate) fn whole_result(&self, result: &[u8]) -> Option<&Bytes> {
+        self.contents.get(digest(&[b"result", result]))
+    }
+
+    /// The table may remove the values before the result is sent.
+    pub(crate) fn keep_whole_result(&mut self, result: &[u8], whole: Vec<u8>, now: Timestamp) {
+        self.sweep(now);
+        self.contents.insert(digest(&[b"result", result]), self.time(now), whole.into());
+    }
+
+    /// Forgets all that can contain the value of a record.
+    pub(crate) fn erase_contents(&mut self) {
+        self.contents = Recent::default();
+    }
+
+    pub(crate) fn sweep(&mut self, now: Timestamp) {
+        let time = self.time(now);
+        RECEIPTS.sweep(&mut self.steps, time);
+        CONTENTS.sweep(&mut self.contents, time);
+    }
+
+    pub(crate) fn wants_sweep(&self, now: Timestamp) -> bool {
+        let delay = if self.is_full() { 0 } else { SWEEP_DELAY_MS };
+        let ends = [RECEIPTS.next_end(&self.steps), CONTENTS.next_end(&self.contents)];
+        ends.into_iter().flatten().any(|end| end.saturating_add(delay) <= self.time(now))
+    }
+
+    pub(crate) fn postpone(&mut self, pause_ms: u64) {
+        self.paused_ms = self.paused_ms.saturating_add(pause_ms);
+    }
+}

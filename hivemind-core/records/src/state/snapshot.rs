@@ -1,0 +1,342 @@
+//! Encodes a region in parts: first everything but the records, then the records of each stream.
+//!
+//! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the head. Format 3 is the manifest of a
+//! region that uses files: their list comes first, and a [`StreamManifest`] for each stream takes the place of the records. In format 4,
+//! the index of subjects may also have filters, and the sizes of records.
+//!
+//! With the feature `sessions`, format 5 replaces 2, and format 6 replaces 4. The sessions and the [`KeyState`] of each stream follow the
+//! additions, and records have attributes.
+//!
+//! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream follow the sessions, and then the [`Guarantees`]. In a manifest, a
+//! [`LocalState`] follows each stream, and the list of files also has the damaged ones that the node keeps.
+//!
+//! Once a host has used its queue, which needs the feature `sites`, formats 9 and 10 replace these. The [`HostQueues`] follow the guarantees.
+
+use hivemind_types::error::SnapshotError;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::codec;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::data::{Batches, LastAuthor, RegionData};
+use super::host_queues::HostQueues;
+use super::protected_logs::ProtectedLogs;
+use super::receipts::Receipts;
+use super::revisions::Revisions;
+use super::run_table::RunTable;
+use super::session_owners::SessionOwners;
+use super::sessions::{SessionTerms, Sessions};
+use super::streams::Streams;
+use crate::model::{MAX_BODY_BYTES, Record, Revision, RevisionSet, StreamConfig, StreamName};
+use crate::request::operation::Rules;
+use crate::storage::{FileId, ReadError};
+use crate::stream::consumer::Consumer;
+use crate::stream::history::{History, HistoryHead};
+use crate::stream::map::StreamMap;
+use crate::stream::{KeyState, LocalState, Stream, StreamManifest};
+
+/// The newest version of the format.
+pub const VERSION: u8 = 10;
+const QUEUES_VERSION: u8 = 9;
+pub(crate) const PACED_MANIFEST_VERSION: u8 = 8;
+const PACED_VERSION: u8 = 7;
+const SESSIONS_MANIFEST_VERSION: u8 = 6;
+const SESSIONS_VERSION: u8 = 5;
+const MANIFEST_VERSION: u8 = 4;
+const FIRST_MANIFEST_VERSION: u8 = 3;
+const UPGRADED_VERSION: u8 = 2;
+const FIRST_VERSION: u8 = 1;
+/// The maximum size of the encoded part without records.
+const MAX_HEAD_BYTES: usize = 1 << 30;
+/// The maximum size of an encoded record.
+const MAX_RECORD_BYTES: usize = MAX_BODY_BYTES + (64 << 10);
+
+/// How far a region is encoded: the stream, by its number, and its last encoded record. `None` at the start.
+pub(crate) type Progress = Option<(u32, Revision)>;
+
+#[derive(Serialize, Deserialize)]
+struct Head {
+    revision: Revision,
+    last_time: Timestamp,
+    skipped: Vec<(Revision, Revision)>,
+    batches: Batches,
+    streams: Vec<StreamHead>,
+    runs: RunTable,
+}
+
+#[derive(Serialize, Deserialize)]
+struct StreamHead {
+    name: StreamName,
+    config: StreamConfig,
+    last: Revision,
+    removed_through: Revision,
+    consumers: Vec<(StreamName, Consumer)>,
+}
+
+/// What format 2 adds to a [`StreamHead`].
+#[derive(Serialize, Deserialize)]
+struct StreamAdditions {
+    versions: Option<u32>,
+    history: HistoryHead,
+    /// For each consumer.
+    is_caught_up: Vec<bool>,
+}
+
+impl StreamAdditions {
+    fn of(stream: &Stream) -> Self {
+        let is_caught_up = stream.consumers.values().map(|consumer| consumer.is_caught_up).collect();
+        StreamAdditions { versions: stream.versions, history: stream.history.head, is_caught_up }
+    }
+}
+
+/// What format 7 adds to a [`StreamHead`].
+#[derive(Serialize, Deserialize)]
+struct Removals {
+    lost: RevisionSet,
+    gaps: RevisionSet,
+    purges: u64,
+    summed_after: Revision,
+}
+
+/// What format 7 adds to the [`Head`].
+#[derive(Default, Serialize, Deserialize)]
+struct Guarantees {
+    session_owners: SessionOwners,
+    protected_logs: Vec<StreamName>,
+    receipts: Receipts,
+}
+
+/// Appends about `budget` bytes. Returns whether the region is complete.
+pub(crate) fn encode_part(region: &RegionData, progress: &mut Progress, budget: usize, bytes: &mut Vec<u8>) -> Result<bool, ReadError> {
+    let end = bytes.len().saturating_add(budget);
+    let (mut number, mut last) = progress.unwrap_or_else(|| {
+        let version = match region.streams.rules() {
+            Rules::First => FIRST_VERSION,
+            Rules::Versions => UPGRADED_VERSION,
+            Rules::Sessions => SESSIONS_VERSION,
+            Rules::Paced if region.queues.is_empty() => PACED_VERSION,
+            Rules::Paced => QUEUES_VERSION,
+        };
+        bytes.push(version);
+        encode_head(region, version, bytes);
+        (0, Revision(0))
+    });
+    for stream in region.streams.values().skip(number as usize) {
+        for record in stream.records.after(last) {
+            let record = record?;
+            if bytes.len() >= end {
+                *progress = Some((number, last));
+                return Ok(false);
+            }
+            let (attributes, record) = (record.attributes, stream.load(record)?);
+            codec::encode_into(&(number, &*record), bytes);
+            if region.streams.rules() >= Rules::Sessions {
+                codec::encode_into(&attributes, bytes);
+            }
+            last = record.revision;
+        }
+        (number, last) = (number + 1, Revision(0));
+    }
+    Ok(true)
+}
+
+pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut Vec<u8>) {
+    let version = match region.streams.rules() {
+        Rules::First | Rules::Versions => MANIFEST_VERSION,
+        // A repair can begin before the region has applied the command that begins the new rules.
+        Rules::Sessions if !region.streams.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
+        Rules::Sessions | Rules::Paced if region.queues.is_empty() => PACED_MANIFEST_VERSION,
+        Rules::Sessions | Rules::Paced => VERSION,
+    };
+    bytes.push(version);
+    codec::encode_into(files, bytes);
+    encode_head(region, version, bytes);
+    for stream in region.streams.values() {
+        codec::encode_into(&stream.manifest(), bytes);
+        if version >= PACED_MANIFEST_VERSION {
+            codec::encode_into(&stream.local_state(), bytes);
+        }
+    }
+}
+
+/// The files that the snapshot of a region needs.
+///
+/// # Errors
+/// [`SnapshotError`] if the bytes are malformed, or of a newer version.
+pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    if is_manifest(take_version(&mut bytes)?) { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
+}
+
+fn is_manifest(version: u8) -> bool {
+    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | PACED_MANIFEST_VERSION | VERSION)
+}
+
+fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
+    let found = bytes.split_off_first().copied();
+    found.filter(|version| (FIRST_VERSION..=VERSION).contains(version)).ok_or(SnapshotError::Version { found, expected: VERSION })
+}
+
+fn take<T: DeserializeOwned, const LIMIT: usize>(bytes: &mut &[u8]) -> Result<T, SnapshotError> {
+    let (value, read) = codec::decode_prefix::<T, LIMIT>(bytes).map_err(SnapshotError::Malformed)?;
+    *bytes = &bytes[read..];
+    Ok(value)
+}
+
+fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
+    region.streams.debug_assert_invariants();
+    let rules = region.streams.rules();
+    codec::encode_into(&head(region), bytes);
+    if rules >= Rules::Versions {
+        codec::encode_into(&region.streams.values().map(StreamAdditions::of).collect::<Vec<_>>(), bytes);
+    }
+    if rules >= Rules::Sessions {
+        codec::encode_into(&(&region.sessions.terms, region.streams.values().map(|stream| &stream.keys).collect::<Vec<_>>()), bytes);
+    }
+    if version >= PACED_VERSION {
+        let removals = |stream: &Stream| Removals {
+            lost: stream.records.lost.clone(),
+            gaps: stream.gaps.clone(),
+            purges: stream.purges,
+            summed_after: stream.summed_after,
+        };
+        codec::encode_into(&(rules >= Rules::Paced, region.streams.values().map(removals).collect::<Vec<_>>()), bytes);
+        let guarantees = Guarantees {
+            session_owners: region.sessions.owners.clone(),
+            protected_logs: region.protected_logs.names.iter().cloned().collect(),
+            receipts: region.receipts.clone(),
+        };
+        codec::encode_into(&guarantees, bytes);
+    }
+    if version >= QUEUES_VERSION {
+        codec::encode_into(&region.queues, bytes);
+    }
+}
+
+fn head(region: &RegionData) -> Head {
+    let stream = |(name, stream): (&StreamName, &Stream)| StreamHead {
+        name: name.clone(),
+        config: stream.config,
+        last: stream.last,
+        removed_through: stream.removed_through,
+        consumers: stream.consumers.iter().map(|(name, consumer)| (name.clone(), consumer.clone())).collect(),
+    };
+    Head {
+        revision: region.streams.revision(),
+        last_time: region.last_time,
+        skipped: region.streams.revisions.skipped.clone(),
+        batches: region.batches.clone(),
+        streams: region.streams.iter().map(stream).collect(),
+        runs: region.runs.clone(),
+    }
+}
+
+/// Decodes a region.
+///
+/// # Errors
+/// [`SnapshotError`] if the bytes are not a valid region.
+pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
+    let version = take_version(&mut rest)?;
+    let files: Vec<FileId> = if is_manifest(version) { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
+    let (head, is_upgraded) = (take::<Head, MAX_HEAD_BYTES>(&mut rest)?, version > FIRST_VERSION);
+    let additions: Vec<StreamAdditions> = if is_upgraded { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
+    let with_sessions = (version >= SESSIONS_VERSION).then(|| take::<(SessionTerms, Vec<Option<KeyState>>), MAX_HEAD_BYTES>(&mut rest));
+    let (terms, key_states) = with_sessions.transpose()?.unzip();
+    let (is_paced, removals): (bool, Vec<Removals>) =
+        if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
+    let guarantees: Guarantees = if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Guarantees::default() };
+    let queues = if version >= QUEUES_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { HostQueues::default() };
+    let mut removals = removals.into_iter();
+    let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
+    let mut authors = LastAuthor::default();
+    let Head { revision, last_time, skipped, batches, runs, .. } = head;
+    let mut streams = StreamMap::default();
+    for (number, StreamHead { name, config, last, removed_through, consumers }) in head.streams.iter().enumerate() {
+        let (mut stream, additions) = (Stream::new(*config, *removed_through, is_upgraded), additions.get(number));
+        stream.history = History::new(additions.map_or(HistoryHead::complete_from(*last), |additions| additions.history));
+        stream.versions = additions.and_then(|additions| additions.versions);
+        stream.is_paced = is_paced;
+        if let Some(Removals { lost, gaps, purges, summed_after }) = removals.next() {
+            stream.records.lost = lost;
+            stream.gaps = gaps;
+            stream.purges = purges;
+            stream.summed_after = summed_after;
+        }
+        for (number, (name, mut consumer)) in consumers.iter().cloned().enumerate() {
+            consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
+            stream.insert_consumer(name, consumer);
+        }
+        if is_manifest(version) {
+            let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
+            stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
+            if version >= PACED_MANIFEST_VERSION {
+                let local = take::<LocalState, MAX_HEAD_BYTES>(&mut rest)?;
+                stream.restore_local_state(local).ok_or(SnapshotError::Inconsistent("a malformed list of missing records"))?;
+            }
+            if !stream.has_consistent_counts() {
+                return Err(SnapshotError::Inconsistent("indexes that do not fit the records"));
+            }
+        }
+        streams.insert(name.clone(), stream);
+    }
+    if files != streams.kept_file_ids() || (is_manifest(version) && !rest.is_empty()) {
+        return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
+    }
+    while !rest.is_empty() {
+        let (number, mut record) = take::<(u32, Record), MAX_RECORD_BYTES>(&mut rest)?;
+        let stream = names.get(number as usize).and_then(|name| streams.get_mut(name));
+        let stream = stream.ok_or(SnapshotError::Inconsistent("a record of an unknown stream"))?;
+        if record.revision > revision || !matches!(stream.records.get(record.revision), Ok(None)) {
+            return Err(SnapshotError::Inconsistent("a record after the last revision, or a repeated record"));
+        }
+        record.author = authors.share(&record.author);
+        let attributes = (version >= SESSIONS_VERSION).then(|| take::<_, MAX_RECORD_BYTES>(&mut rest)).transpose()?;
+        stream.insert(record, attributes).expect("the stream has no files");
+    }
+    let mut key_states = key_states.into_iter().flatten();
+    for StreamHead { name, last, .. } in head.streams {
+        if let Some(stream) = streams.get_mut(&name) {
+            stream.last = last;
+            stream.keys = key_states.next().flatten();
+        }
+    }
+    let rules = match version {
+        ..UPGRADED_VERSION => Rules::First,
+        UPGRADED_VERSION..SESSIONS_VERSION => Rules::Versions,
+        _ if is_paced => Rules::Paced,
+        _ => Rules::Sessions,
+    };
+    let revisions = Revisions { last: revision, skipped };
+    let streams = Streams::new(streams, revisions, rules).ok_or(SnapshotError::Inconsistent("an impossible size"))?;
+    streams.debug_assert_invariants();
+    Ok(RegionData {
+        streams,
+        sessions: Sessions { terms: terms.unwrap_or_default(), owners: guarantees.session_owners },
+        protected_logs: ProtectedLogs { names: guarantees.protected_logs.into_iter().collect() },
+        runs,
+        batches,
+        receipts: guarantees.receipts,
+        queues,
+        last_author: authors,
+        last_time,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_region_snapshots_is_as_released() {
+        let mut empty = Vec::new();
+        assert!(encode_part(&crate::RegionState::new().data, &mut None, usize::MAX, &mut empty).unwrap());
+        let format =
+            hivemind_types::testing::Format::new("region-snapshot", FIRST_VERSION).with::<Head>("Head").with::<(u32, Record)>("Record");
+        format.with_bytes("new-region", empty).assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-additions", UPGRADED_VERSION)
+            .with::<StreamAdditions>("Stream")
+            .assert_unchanged();
+        let format = hivemind_types::testing::Format::new("region-snapshot-repairs", PACED_MANIFEST_VERSION);
+        format.with::<Removals>("Removals").with::<LocalState>("LocalState").with::<Guarantees>("Guarantees").assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-queues", VERSION).with::<HostQueues>("Queues").assert_unchanged();
+    }
+}

@@ -1,0 +1,433 @@
+//! A consumer: a durable position in a stream that several readers share.
+//!
+//! All records up to `cursor` were given to a reader, or do not match the filter. The ones that are not settled are in `pending`. Records of
+//! one subject are delivered in order: while one is pending, later ones wait, except in the same delivery.
+//!
+//! In an upgraded region, a consumer that has looked at all records is *caught up*: its cursor follows the end of the stream until a record
+//! matches. So records that it does not want are neither a lag nor a gap.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use hivemind_types::time::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::pending::{Pending, PendingRecords, PendingState, record_size};
+use super::record_chunk::SharedRecord;
+use super::record_map::Records;
+use super::stored::StoredRecord;
+use crate::model::{
+    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, ReaderSecret, Record, Revision, RevisionSet, SHORT_BYTES,
+    Settlement, StreamName, SubjectFilter,
+};
+use crate::request::error::unless_lost;
+use crate::storage::ReadError;
+
+/// The maximum number of failed records that a consumer lists. Older ones are forgotten.
+const MAX_FAILED: usize = 1_000;
+/// The maximum size of those in an answer.
+const MAX_LISTED_BYTES: u64 = 1 << 20;
+/// The approximate size of a consumer without its records and its secret, in bytes.
+const CONSUMER_BYTES: u64 = 1_024;
+/// The maximum number of records that a consumer tracks one by one.
+const MAX_TRACKED: usize = 20_000;
+/// The maximum number of records in one delivery, so that the result of the command stays small.
+const MAX_DELIVERY: usize = 256;
+
+/// What limits a delivery, besides the settings of the consumer.
+#[derive(Clone, Copy)]
+pub(crate) struct DeliveryLimits {
+    /// The maximum number of records.
+    pub(crate) records: u16,
+    /// The size above which the delivery gets no further records, in bytes.
+    pub(crate) bytes: u64,
+    /// The consumer takes no new records from the stream if those that it tracks have this size, in bytes.
+    pub(crate) room: u64,
+}
+
+/// What a consumer sees of its stream.
+#[derive(Clone, Copy)]
+pub(crate) struct Source<'a> {
+    pub(crate) records: &'a Records,
+    /// The revisions that an operator has given up.
+    pub(crate) gaps: &'a RevisionSet,
+    /// The highest revision that the stream has removed.
+    pub(crate) removed_through: Revision,
+    pub(crate) separator: char,
+    pub(crate) is_upgraded: bool,
+}
+
+impl Source<'_> {
+    /// The records after a revision, in order. Their bodies may be missing.
+    fn after(&self, revision: Revision) -> impl Iterator<Item = Result<SharedRecord, ReadError>> {
+        self.records.after(revision).map(|record| Ok(record?.head))
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Consumer {
+    config: ConsumerConfig,
+    cursor: Revision,
+    pending: PendingRecords,
+    /// The earliest time at which a pending record is due. `None` if there is none.
+    next_due: Option<Timestamp>,
+    /// The highest removed revision of the stream that is not a new gap.
+    known_removed: Revision,
+    gaps: u64,
+    failed: VecDeque<FailedRecord>,
+    /// If set, `cursor` is outdated: no later record of the stream matches. Snapshots have this in a list of their own.
+    #[serde(skip)]
+    pub(crate) is_caught_up: bool,
+}
+
+impl Consumer {
+    /// `removed_through` is the highest revision that the stream has removed.
+    pub(crate) fn new(config: ConsumerConfig, position: Revision, removed_through: Revision) -> Self {
+        Consumer {
+            config,
+            cursor: position,
+            pending: PendingRecords::default(),
+            next_due: None,
+            known_removed: removed_through,
+            gaps: 0,
+            failed: VecDeque::new(),
+            is_caught_up: false,
+        }
+    }
+
+    pub(crate) fn configure(&mut self, config: ConsumerConfig) {
+        let secret = config.secret.or_else(|| self.config.secret.take());
+        self.config = ConsumerConfig { secret, ..config };
+    }
+
+    /// The size that counts for limits.
+    pub(crate) fn size(&self) -> u64 {
+        let secret_bytes = self.config.secret.as_ref().map_or(0, |secret| secret.as_str().len());
+        // The fixed size includes a short filter.
+        let filter_bytes = self.config.filter.as_str().len().saturating_sub(SHORT_BYTES);
+        CONSUMER_BYTES + (secret_bytes + filter_bytes) as u64 + self.record_bytes()
+    }
+
+    /// The size of the pending and failed records.
+    fn record_bytes(&self) -> u64 {
+        self.pending.bytes() + self.failed.iter().map(|failed| record_size(&failed.subject)).sum::<u64>()
+    }
+
+    pub(crate) fn had_gap(&self) -> bool {
+        self.gaps > 0
+    }
+
+    /// Continues at another position. Records that were not settled are forgotten.
+    pub(crate) fn seek(&mut self, position: Revision, removed_through: Revision) {
+        (self.cursor, self.known_removed) = (position, removed_through);
+        self.pending = PendingRecords::default();
+        self.next_due = None;
+        self.failed.clear();
+    }
+
+    /// The end of the first timeout or delay.
+    pub(crate) fn next_due(&self) -> Option<Timestamp> {
+        self.next_due
+    }
+
+    /// Whether a failed record up to this revision may wait for its next attempt. If it is removed, those behind it can be delivered.
+    pub(crate) fn delays_any_through(&self, revision: Revision) -> bool {
+        self.next_due.is_some() && self.pending.iter().next().is_some_and(|(first, _)| first <= revision)
+    }
+
+    fn update_next_due(&mut self) {
+        self.next_due = self.pending.by_time().next().map(|(due, _)| due);
+    }
+
+    /// Moves all timeouts, because the region had no leader for this time, or its clock has jumped.
+    pub(crate) fn postpone(&mut self, pause_ms: u64) {
+        for (_, revision) in self.pending.by_time().collect::<Vec<_>>() {
+            self.pending.change(revision, |pending| match &mut pending.state {
+                PendingState::Waiting => {}
+                PendingState::Delayed { until } | PendingState::Delivered { until, .. } => until.0 = until.0.saturating_add(pause_ms),
+            });
+        }
+        self.update_next_due();
+    }
+
+    /// Makes the records available again whose time is over.
+    pub(crate) fn expire(&mut self, now: Timestamp) {
+        for (_, revision) in self.pending.by_time().take_while(|(due, _)| *due <= now).collect::<Vec<_>>() {
+            self.retry(revision, PendingState::Waiting, now);
+        }
+        self.update_next_due();
+    }
+
+    /// Delivers a record again, or lists it as failed after the last attempt.
+    fn retry(&mut self, revision: Revision, next: PendingState, now: Timestamp) {
+        let Some(pending) = self.pending.get(revision) else { return };
+        if !pending.is_delivered() || self.config.max_attempts == 0 || pending.attempts < self.config.max_attempts {
+            return self.pending.change(revision, |pending| pending.state = next);
+        }
+        let position = self.failed.partition_point(|failed| failed.revision < revision);
+        self.failed.insert(position, FailedRecord { revision, subject: pending.subject.clone(), time: now, attempts: pending.attempts });
+        if self.failed.len() > MAX_FAILED {
+            self.failed.pop_front();
+        }
+        self.pending.set(revision, None);
+    }
+
+    /// Handles what became of delivered or failed records. A reader that is too late is ignored if another one has the record now, or has
+    /// settled it. Otherwise the next record of the subject would be delivered while that reader still works on this one.
+    pub(crate) fn settle(&mut self, reader: &str, settled: &[(Revision, Settlement)], now: Timestamp) {
+        // A single reader is usually done with all records. Then no index needs to be updated.
+        let done = self.pending.iter().map(|(revision, pending)| (!pending.is_with_other(reader)).then_some((revision, Settlement::Done)));
+        if done.eq(settled.iter().copied().map(Some)) {
+            (self.pending, self.next_due) = (PendingRecords::default(), None);
+            return;
+        }
+        for &(revision, settlement) in settled {
+            if let Ok(position) = self.failed.binary_search_by_key(&revision, |failed| failed.revision) {
+                self.settle_failed(position, settlement);
+                continue;
+            }
+            if self.pending.get(revision).is_none_or(|pending| pending.is_with_other(reader)) {
+                continue;
+            }
+            match settlement {
+                Settlement::Done => self.pending.set(revision, None),
+                Settlement::Failed { retry_after_ms } => {
+                    let until = Timestamp(now.0.saturating_add(retry_after_ms));
+                    self.retry(revision, PendingState::Delayed { until }, now);
+                }
+                Settlement::Returned => self.pending.change(revision, |pending| {
+                    if pending.is_delivered() {
+                        (pending.attempts, pending.state) = (pending.attempts - 1, PendingState::Waiting);
+                    }
+                }),
+            }
+        }
+        self.update_next_due();
+    }
+
+    /// Starts the timeout of those records again that this reader has.
+    pub(crate) fn extend(&mut self, reader: &str, revisions: &[Revision], now: Timestamp) {
+        let end = Timestamp(now.0.saturating_add(self.config.ack_timeout_ms));
+        for &revision in revisions {
+            self.pending.change(revision, |pending| match &mut pending.state {
+                PendingState::Delivered { reader: holder, until } if **holder == *reader => *until = end,
+                PendingState::Delivered { .. } | PendingState::Delayed { .. } | PendingState::Waiting => {}
+            });
+        }
+        self.update_next_due();
+    }
+
+    /// An operator forgets a failed record, or lets it be delivered again.
+    fn settle_failed(&mut self, position: usize, settlement: Settlement) {
+        if matches!(settlement, Settlement::Failed { .. }) {
+            return;
+        }
+        let Some(FailedRecord { revision, subject, .. }) = self.failed.remove(position) else { return };
+        if settlement == Settlement::Returned {
+            self.pending.set(revision, Some(Pending { subject, attempts: 0, state: PendingState::Waiting }));
+        }
+    }
+
+    /// Skips the records that the limits of the stream have removed, and counts the gap. Returns whether there is one. A reader that has a
+    /// removed record may still settle it.
+    pub(crate) fn skip_removed(&mut self, source: Source<'_>) -> Result<bool, ReadError> {
+        let last_removed = source.removed_through.max(source.gaps.last_through(Revision::MAX).unwrap_or_default());
+        let mut removed = Vec::new();
+        for (revision, pending) in self.pending.iter().take_while(|(revision, _)| *revision <= last_removed) {
+            if !pending.is_delivered() && matches!(unless_lost(source.records.get(revision))?, Some(None)) {
+                removed.push(revision);
+            }
+        }
+        for revision in &removed {
+            self.pending.set(*revision, None);
+        }
+        let has_gap = self.is_behind(source) || !removed.is_empty();
+        self.known_removed = self.known_removed.max(source.removed_through);
+        self.gaps += u64::from(has_gap);
+        Ok(has_gap)
+    }
+
+    /// Counts a gap if the cursor has passed records since `before` that an operator has given up. Returns whether it has.
+    pub(crate) fn note_given_up(&mut self, source: Source<'_>, before: Revision, last: Revision) -> bool {
+        let has_gap = source.gaps.overlaps(before.max(source.removed_through).next()..=self.cursor(last));
+        self.gaps += u64::from(has_gap);
+        has_gap
+    }
+
+    /// Whether the stream has removed records after the cursor, and no reader was told.
+    fn is_behind(&self, source: Source<'_>) -> bool {
+        source.removed_through > self.known_removed.max(self.cursor)
+    }
+
+    /// The maximum size of a delivery with a record that had this many attempts. A record may end its reader, together with the work on all
+    /// others of the delivery. So each attempt has half as many, and the last one is alone.
+    fn delivery_size(&self, max: usize, attempts: u32, source: Source<'_>) -> usize {
+        match attempts {
+            _ if attempts == 0 || !source.is_upgraded => max,
+            _ if self.config.max_attempts != 0 && attempts >= self.config.max_attempts - 1 => max.min(1),
+            _ => max.min(max.checked_shr(attempts).unwrap_or(0).max(1)),
+        }
+    }
+
+    /// Gives records to a reader. It stops before a lost one, which a salvage may bring back.
+    pub(crate) fn deliver(
+        &mut self,
+        source: Source<'_>,
+        reader: &Arc<str>,
+        limits: DeliveryLimits,
+        now: Timestamp,
+    ) -> Result<Vec<Delivery>, ReadError> {
+        let state =
+            PendingState::Delivered { reader: Arc::clone(reader), until: Timestamp(now.0.saturating_add(self.config.ack_timeout_ms)) };
+        let max =
+            usize::from(limits.records).min(MAX_DELIVERY).min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
+        // The records of this delivery do not block each other, so `pending` changes only at the end.
+        let (mut changed, mut size, mut delivered_bytes) = (Vec::new(), max, 0);
+        for (revision, pending) in self.pending.deliverable() {
+            size = size.min(self.delivery_size(max, pending.attempts, source));
+            if changed.len() >= size || delivered_bytes >= limits.bytes {
+                break;
+            }
+            let Some(record) = unless_lost(source.records.get(revision))? else {
+                size = changed.len();
+                break;
+            };
+            delivered_bytes += record.map_or(0, |record| record.size());
+            changed.push((revision, Pending { subject: pending.subject.clone(), attempts: pending.attempts + 1, state: state.clone() }));
+        }
+        // If the delivery is full, records may still wait that come before new ones of the same subject.
+        let (mut free, mut tracked, mut bytes) = (size.saturating_sub(changed.len()), self.pending.len(), self.record_bytes());
+        let mut records = source.records.after(self.cursor).take(self.config.filter.max_scanned());
+        while free > 0 && tracked < MAX_TRACKED && bytes < limits.room && delivered_bytes < limits.bytes {
+            let Some(stored @ StoredRecord { head: record, .. }) = &unless_lost(records.next().transpose())?.flatten() else { break };
+            self.cursor = record.revision;
+            if self.config.filter.matches(&record.subject, source.separator) {
+                let (attempts, state) =
+                    if self.pending.is_blocked(&record.subject) { (0, PendingState::Waiting) } else { (1, state.clone()) };
+                (free, tracked, bytes) = (free - attempts as usize, tracked + 1, bytes + record_size(&record.subject));
+                delivered_bytes += u64::from(attempts) * stored.size();
+                changed.push((record.revision, Pending { subject: record.subject.clone(), attempts, state }));
+            }
+        }
+        let delivered = changed.iter().filter(|(_, pending)| pending.is_delivered());
+        let mut deliveries: Vec<_> =
+            delivered.map(|(revision, pending)| Delivery { revision: *revision, attempt: pending.attempts }).collect();
+        deliveries.sort_by_key(|delivery| delivery.revision);
+        changed.into_iter().for_each(|(revision, pending)| self.pending.set(revision, Some(pending)));
+        self.update_next_due();
+        Ok(deliveries)
+    }
+
+    /// Moves the cursor up to the next record that matches. Without one, the consumer is caught up.
+    pub(crate) fn pass_unwanted(&mut self, source: Source<'_>) -> Result<(), ReadError> {
+        if !source.is_upgraded || self.is_behind(source) {
+            return Ok(());
+        }
+        let max_scanned = self.config.filter.max_scanned();
+        for (number, record) in source.after(self.cursor).enumerate() {
+            let Some(record) = unless_lost(record)? else { return Ok(()) };
+            if number == max_scanned || self.config.filter.matches(&record.subject, source.separator) {
+                return Ok(());
+            }
+            self.cursor = record.revision;
+        }
+        self.is_caught_up = true;
+        Ok(())
+    }
+
+    /// The cursor stops to follow the stream, whose last record is `last`.
+    pub(crate) fn stop_following(&mut self, last: Revision) {
+        (self.cursor, self.is_caught_up) = (self.cursor(last), false);
+    }
+
+    pub(crate) fn timeout_ms(&self) -> u64 {
+        self.config.ack_timeout_ms
+    }
+
+    pub(crate) fn secret(&self) -> Option<&ReaderSecret> {
+        self.config.secret.as_ref()
+    }
+
+    /// The records that the consumer reads.
+    pub(crate) fn filter(&self) -> &SubjectFilter {
+        &self.config.filter
+    }
+
+    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. For `room`, see
+    /// [`DeliveryLimits::room`].
+    pub(crate) fn has_records(&self, source: Source<'_>, scan: &mut ConsumerScan, room: u64) -> Result<bool, ReadError> {
+        if self.pending.delivered() >= self.config.max_pending as usize {
+            return Ok(false);
+        }
+        if let Some((revision, _)) = self.pending.deliverable().next() {
+            source.records.check(revision)?;
+            return Ok(true);
+        }
+        if self.is_caught_up || self.pending.len() >= MAX_TRACKED || self.record_bytes() >= room {
+            return Ok(false);
+        }
+        if scan.start.as_ref().is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter) {
+            *scan = ConsumerScan { start: Some((self.cursor, self.config.filter.clone())), through: self.cursor };
+        }
+        if source.removed_through > self.known_removed.max(scan.through) {
+            return Ok(true);
+        }
+        let (mut has_no_match, max_scanned) = (true, self.config.filter.max_scanned());
+        for (number, record) in source.after(scan.through).enumerate() {
+            let record = record?;
+            if number == max_scanned {
+                return Ok(true);
+            }
+            if self.config.filter.matches(&record.subject, source.separator) {
+                if !self.pending.is_blocked(&record.subject) {
+                    return Ok(true);
+                }
+                has_no_match = false;
+            } else if has_no_match {
+                scan.through = record.revision;
+            }
+        }
+        // The fetch lets it catch up.
+        Ok(source.is_upgraded && has_no_match && scan.through > self.cursor)
+    }
+
+    /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
+    pub(crate) fn next_record(&self, source: Source<'_>, scan: &ConsumerScan) -> Result<Option<Arc<Record>>, ReadError> {
+        let next = unless_lost(source.after(scan.through).next().transpose())?.flatten();
+        Ok(next
+            .filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator))
+            .map(SharedRecord::into_arc))
+    }
+
+    pub(crate) fn has_failed_records(&self) -> bool {
+        !self.failed.is_empty()
+    }
+
+    /// The last record that was given to a reader, or does not match the filter. `last` is the last record of the stream.
+    pub(crate) fn cursor(&self, last: Revision) -> Revision {
+        if self.is_caught_up { self.cursor.max(last) } else { self.cursor }
+    }
+
+    /// The last records that failed, the oldest first. If their subjects are long, only as many as fit in an answer.
+    pub(crate) fn failed(&self) -> impl Iterator<Item = &FailedRecord> {
+        let mut bytes = 0;
+        let fitting = self.failed.iter().rev().take_while(|failed| {
+            bytes += record_size(&failed.subject);
+            bytes <= MAX_LISTED_BYTES
+        });
+        self.failed.iter().skip(self.failed.len() - fitting.count())
+    }
+
+    /// `lag` is the number of records after [`Consumer::cursor`].
+    pub(crate) fn status(&self, name: &StreamName, last: Revision, lag: u64) -> ConsumerStatus {
+        ConsumerStatus {
+            name: name.clone(),
+            config: ConsumerConfig { secret: None, ..self.config.clone() },
+            floor: self.pending.iter().next().map_or(self.cursor(last), |(first, _)| Revision(first.0 - 1)),
+            pending: self.pending.len() as u64,
+            lag,
+            gaps: self.gaps,
+            failed: self.failed.len() as u64,
+        }
+    }
+}
