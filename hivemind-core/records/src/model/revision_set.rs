@@ -112,6 +112,11 @@ impl RevisionSet {
         RevisionSet { ranges }
     }
 
+    pub(crate) fn intersection(&self, other: &RevisionSet) -> RevisionSet {
+        let only_own = self.without(other);
+        self.without(&only_own)
+    }
+
     pub(crate) fn within(&self, range: RangeInclusive<Revision>) -> RevisionSet {
         self.ranges().map(|one| *one.start().max(range.start())..=*one.end().min(range.end())).collect()
     }
@@ -173,6 +178,7 @@ mod tests {
             let (set, model) = both(&one);
             let (other_set, other_model) = both(&other);
             assert_eq!(set.without(&other_set), model.difference(&other_model).copied().collect());
+            assert_eq!(set.intersection(&other_set), model.intersection(&other_model).copied().collect());
             assert_eq!(RevisionSet::from(Steps::from(set.clone())), set);
             for revision in (0..70).map(Revision) {
                 assert_eq!(set.first_from(revision), model.range(revision..).next().copied());

@@ -1,7 +1,10 @@
-//! Brings the own state of a region to that of the leader's snapshot, with the own files.
+//! Brings the state of this voter to that of the leader's snapshot, and keeps its files.
 //!
-//! For each stream, it removes the records that the snapshot lacks, and adds the new ones as a write would. All that is not in the maps comes
-//! with the manifest. It works on a clone, so the replica keeps its state until the new one is whole.
+//! Each stream goes through the [stages](Stage): it removes the records that the snapshot lacks, and adds the new ones as a write would. All
+//! that is not in the maps comes with the manifest.
+//!
+//! This is safe because it works on a clone, so the replica keeps its state until the new one is whole. A page changes that clone entirely
+//! or not at all. If the maps of a stream end with other counts than those of the snapshot, the result is [`CatchUpStep::Mismatch`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -70,15 +73,35 @@ pub enum CatchUpStep {
     Mismatch,
 }
 
-/// How far the current stream is.
-#[derive(Clone)]
+/// How far the current stream is. The stages follow each other in this order.
+#[derive(Clone, Copy)]
 enum Stage {
-    ListRemovals { first: Revision },
-    Remove { kept: u64 },
-    LastEnds { after: Revision },
+    /// Asks which records from `first` on are removed.
+    ListRemovals {
+        first: Revision,
+    },
+    /// A job removes them, so that `kept` records are left.
+    Remove {
+        kept: u64,
+    },
+    /// Fetches the last ends of the records that were replaced after a revision.
+    LastEnds {
+        after: Revision,
+    },
     NewRecords,
-    Lifetimes { after: Revision },
+    /// Fetches the lifetimes of the records after a revision.
+    Lifetimes {
+        after: Revision,
+    },
+    /// Compares the counts with those of the snapshot.
     Complete,
+}
+
+/// A stream after a job.
+struct ChangedStream {
+    stream: Stream,
+    /// Whether its indexes are still valid.
+    is_indexed: bool,
 }
 
 const FIRST_STAGE: Stage = Stage::ListRemovals { first: Revision(0) };
@@ -94,8 +117,8 @@ pub struct CatchUp {
     stage: Stage,
     /// The revisions without a record in the current stream of the snapshot, as far as they are listed.
     absent: RevisionSet,
-    /// Gets the changed stream, and whether its indexes are valid.
-    job: Option<Outcome<(Stream, bool), ReadError>>,
+    /// The job that changes the current stream.
+    job: Option<Outcome<ChangedStream, ReadError>>,
     /// The streams whose indexes must be derived again.
     unindexed: BTreeSet<StreamName>,
     /// The own files whose records are all removed.
@@ -151,6 +174,7 @@ impl CatchUp {
         self.obsolete.extend(deleted.map(Part::id));
         self.jobs = FileJobs::new(&self.jobs.files);
         self.jobs.allow_repairs(newer.data.streams.rules());
+        debug_assert!(self.own.keys().eq(newer.data.streams.keys()), "the clone has the streams of the snapshot");
         self.streams = newer.data.streams.names();
         self.newer = newer;
         self.stage = FIRST_STAGE;
@@ -187,7 +211,7 @@ impl CatchUp {
         }
         self.jobs.tend_unfinished(&mut self.own, now);
         while let Some(name) = self.streams.last().cloned() {
-            if let Some(step) = self.advance(name) {
+            if let Some(step) = self.advance(&name) {
                 return step;
             }
         }
@@ -196,15 +220,19 @@ impl CatchUp {
         }
         let mut done = self.newer.clone();
         for (name, own) in self.own.iter() {
+            debug_assert_eq!(own.counts(), done.data.streams[name].counts(), "a complete stream keeps its counts");
             done.data.streams.uncounted_mut()[name].take_maps(own.clone());
         }
+        done.data.streams.debug_assert_invariants();
         CatchUpStep::Done(Box::new(done))
     }
 
     /// Returns false while the job runs. One that has failed starts again.
     fn finish_job(&mut self) -> bool {
         let Some(outcome) = self.job.take_if(|outcome| outcome.get().is_some()) else { return self.job.is_none() };
-        let (Ok((changed, is_indexed)), Some(name)) = (outcome.wait(), self.streams.last()) else { return true };
+        debug_assert!(self.jobs.is_idle(), "no file job works on a stream that is going to be replaced");
+        let Ok(ChangedStream { stream: changed, is_indexed }) = outcome.wait() else { return true };
+        let name = self.streams.last().expect("a job belongs to the current stream");
         let stream = &mut self.own[name];
         let former = std::mem::replace(stream, changed.clone());
         if let Stage::Remove { .. } = self.stage {
@@ -221,7 +249,7 @@ impl CatchUp {
         true
     }
 
-    /// Changes the current stream in a job, as soon as no other job works on it.
+    /// Changes the current stream in a job, as soon as no other job works on it. `change` returns whether the indexes are valid.
     fn start_job(
         &mut self,
         name: &StreamName,
@@ -229,53 +257,85 @@ impl CatchUp {
     ) -> CatchUpStep {
         if self.jobs.is_idle() {
             let mut stream = self.own[name].clone();
-            self.job = Some(start_job(&self.jobs.files, move |files| change(&mut stream, files).map(|is_indexed| (stream, is_indexed))));
+            self.job = Some(start_job(&self.jobs.files, move |files| {
+                let is_indexed = change(&mut stream, files)?;
+                Ok(ChangedStream { stream, is_indexed })
+            }));
         }
         CatchUpStep::Wait
     }
 
-    /// `None`: it has only moved to the next stage.
-    fn advance(&mut self, name: StreamName) -> Option<CatchUpStep> {
-        let stream = &self.own[&name];
-        let target = &self.newer.data.streams[&name];
-        let missing = stream.records.missing.revisions.without(&stream.records.lost);
+    /// The next step for the current stream. `None`: it has only moved to the next stage.
+    fn advance(&mut self, name: &StreamName) -> Option<CatchUpStep> {
+        debug_assert!(self.job.is_none(), "a stream rests while its job runs");
         self.is_refilling = false;
-        let content = match self.stage {
-            _ if stream.has_suspect_records() => return Some(CatchUpStep::Wait),
-            Stage::ListRemovals { .. } if stream.records.len() == 0 => return self.enter(Stage::NewRecords),
-            Stage::ListRemovals { first } => Content::Removals { first, last: stream.last, count: stream.records.len() },
-            Stage::Remove { kept } if kept == stream.records.len() => return self.enter(Stage::LastEnds { after: stream.last }),
+        if self.own[name].has_suspect_records() {
+            return Some(CatchUpStep::Wait);
+        }
+        // The removals come before any repair, because the leader cannot send a record that it has removed.
+        let is_removing = matches!(self.stage, Stage::ListRemovals { .. } | Stage::Remove { .. });
+        if !is_removing && let Some(step) = self.prepare_for_writes(name) {
+            return Some(step);
+        }
+
+        let stream = &self.own[name];
+        let target = &self.newer.data.streams[name];
+        match self.stage {
+            Stage::ListRemovals { .. } if stream.records.len() == 0 => self.enter(Stage::NewRecords),
+            Stage::ListRemovals { first } => {
+                Some(self.ask(name, Content::Removals { first, last: stream.last, count: stream.records.len() }))
+            }
+
+            Stage::Remove { kept } if kept == stream.records.len() => self.enter(Stage::LastEnds { after: stream.last }),
             Stage::Remove { kept } => {
                 let absent = self.absent.clone();
-                return Some(self.start_job(&name, move |stream, _| stream.remove_absent(&absent, kept)));
+                Some(self.start_job(name, move |stream, _| stream.remove_absent(&absent, kept)))
             }
-            _ if has_flush_backlog(&self.own, Some(&self.jobs)) => return Some(CatchUpStep::Wait),
-            _ if !missing.is_empty() => {
-                self.is_refilling = true;
-                wanted_records(&missing)
-            }
-            _ if self.unindexed.contains(&name) => {
-                return Some(self.start_job(&name, |stream, files| stream.reindex(files).map(|()| true)));
-            }
-            _ if stream.suspect_files().next().is_some() => {
-                let obstacle = self.jobs.mender.obstacle(&name);
-                return Some(if obstacle == Some(&Obstacle::NotDerivable) { CatchUpStep::Mismatch } else { CatchUpStep::Wait });
-            }
-            Stage::LastEnds { after } if after >= target.last || !target.config.is_table => return self.enter(Stage::NewRecords),
-            Stage::LastEnds { after } => Content::LastEnds { after, last: stream.last },
-            Stage::NewRecords if stream.last >= target.last => return self.enter(Stage::Lifetimes { after: Revision(0) }),
-            Stage::NewRecords if self.lacks_room() => return Some(CatchUpStep::Wait),
-            Stage::NewRecords => Content::Records(RevisionSet::of(stream.last.next()..=target.last)),
-            Stage::Lifetimes { .. } if !target.has_lifetimes() => return self.enter(Stage::Complete),
-            Stage::Lifetimes { after } => Content::Lifetimes { after },
-            Stage::Complete if !stream.has_counts_of(target) => return Some(CatchUpStep::Mismatch),
+
+            Stage::LastEnds { after } if after >= target.last || !target.config.is_table => self.enter(Stage::NewRecords),
+            Stage::LastEnds { after } => Some(self.ask(name, Content::LastEnds { after, last: stream.last })),
+
+            Stage::NewRecords if stream.last >= target.last => self.enter(Stage::Lifetimes { after: Revision(0) }),
+            Stage::NewRecords if self.lacks_room() => Some(CatchUpStep::Wait),
+            Stage::NewRecords => Some(self.ask(name, Content::Records(RevisionSet::of(stream.last.next()..=target.last)))),
+
+            Stage::Lifetimes { .. } if !target.has_lifetimes() => self.enter(Stage::Complete),
+            Stage::Lifetimes { after } => Some(self.ask(name, Content::Lifetimes { after })),
+
+            Stage::Complete if !stream.has_counts_of(target) => Some(CatchUpStep::Mismatch),
             Stage::Complete => {
+                debug_assert!(stream.last >= target.last, "a complete stream has all new records");
+                debug_assert!(!self.unindexed.contains(name), "a complete stream has its indexes");
                 self.streams.pop();
                 self.absent = RevisionSet::default();
-                return self.enter(FIRST_STAGE);
+                self.enter(FIRST_STAGE)
             }
-        };
-        Some(CatchUpStep::Ask(Question(Asked::Page { stream: name, content, max_bytes: self.page_bytes })))
+        }
+    }
+
+    /// A write needs memory, the older records and the indexes. Returns the step that provides the first of these that the stream lacks.
+    fn prepare_for_writes(&mut self, name: &StreamName) -> Option<CatchUpStep> {
+        if has_flush_backlog(&self.own, Some(&self.jobs)) {
+            return Some(CatchUpStep::Wait);
+        }
+        let stream = &self.own[name];
+        let missing = stream.records.missing.revisions.without(&stream.records.lost);
+        if !missing.is_empty() {
+            self.is_refilling = true;
+            return Some(self.ask(name, wanted_records(&missing)));
+        }
+        if self.unindexed.contains(name) {
+            return Some(self.start_job(name, |stream, files| stream.reindex(files).map(|()| true)));
+        }
+        if stream.suspect_files().next().is_some() {
+            let is_beyond_repair = self.jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable);
+            return Some(if is_beyond_repair { CatchUpStep::Mismatch } else { CatchUpStep::Wait });
+        }
+        None
+    }
+
+    fn ask(&self, stream: &StreamName, content: Content) -> CatchUpStep {
+        CatchUpStep::Ask(Question(Asked::Page { stream: stream.clone(), content, max_bytes: self.page_bytes }))
     }
 
     fn enter(&mut self, stage: Stage) -> Option<CatchUpStep> {
@@ -289,12 +349,12 @@ impl CatchUp {
         self.fetched_bytes += answer.record_bytes();
         self.page_bytes = (2 * self.page_bytes).min(MAX_PAGE_BYTES);
         let mut stream = self.own[name].clone();
-        let next = match (answer.0, &self.stage) {
+        let next = match (answer.0, self.stage) {
             (Answered::Records(page), stage) if self.is_refilling => {
                 let absent = page.covered.without(&page.records.iter().map(|(record, _)| record.revision).collect());
                 stream.refill(page.records);
                 stream.records.missing.rule_out(&absent);
-                Ok(stage.clone())
+                Ok(stage)
             }
             (Answered::Removals(page), Stage::ListRemovals { .. }) => {
                 self.absent.add(&page.absent);
@@ -307,6 +367,7 @@ impl CatchUp {
             (Answered::Ends(page), Stage::Lifetimes { .. }) => {
                 stream.take_lifetimes(&page).map(|()| page.next.map_or(Stage::Complete, |after| Stage::Lifetimes { after }))
             }
+            // The answer does not fit the question, which the next poll repeats.
             _ => return,
         };
         // After an error, the page is asked for again when the damaged file is mended.

@@ -10,11 +10,12 @@
 //! [`Answer`].
 
 mod catch_up;
+mod missing_records;
 mod pages;
-mod rounds;
+mod round;
 
 pub use self::catch_up::{CatchUp, CatchUpStep, Plan};
-pub use self::rounds::{Repair, Situation};
+pub use self::missing_records::{Repair, Situation};
 pub use crate::file_jobs::Verifier;
 pub use crate::handlers::problems::Damage;
 pub use crate::handlers::voters::{Answer, Question};

@@ -98,7 +98,16 @@ impl Streams {
         let stream = self.by_name.get_mut(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })?;
         let bytes_before = stream.bytes();
         let removed_before = stream.removed_through;
+        // A snapshot comes from outside, so a change need only keep the consistency that it finds.
+        let was_consistent = cfg!(debug_assertions) && stream.has_consistent_counts();
+
         let changed = change(stream);
+        // After a failed read, the replica drops this state.
+        if was_consistent && !matches!(changed, Err(Fault::Unreadable(_))) {
+            debug_assert!(stream.has_consistent_counts(), "the indexes of {name} fit its records");
+        }
+        debug_assert!(stream.removed_through >= removed_before, "a removed record never returns");
+
         if stream.removed_through > removed_before {
             let unblocked = stream.consumers.iter().filter(|(_, consumer)| consumer.delays_any_through(stream.removed_through));
             self.changes.extend(unblocked.map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())));
@@ -129,6 +138,7 @@ impl Streams {
         let before = std::mem::replace(&mut self.revisions.last, last);
         let Some(stream) = self.by_name.get_mut(name) else { return Vec::new() };
         let written = std::mem::take(&mut stream.written);
+        debug_assert_eq!(last.0, before.0 + written.len() as u64, "revisions rise, and each new one has one record");
         self.changes.reserve(written.len());
         self.changes.extend(RegionTopic::of_records(name, stream.config, &written));
         if stream.keys.as_ref().is_some_and(|keys| keys.protected_since > before) {
@@ -161,6 +171,7 @@ impl Streams {
 
     /// Creates a stream, also beyond [`MAX_STREAMS`].
     pub(crate) fn create(&mut self, name: StreamName, config: StreamConfig) {
+        debug_assert!(!self.contains_key(&name), "a new stream replaces no other");
         let mut stream = Stream::new(config, self.revision(), self.rules >= Rules::Versions);
         if self.rules >= Rules::Paced {
             stream.begin_pacing();
@@ -191,6 +202,7 @@ impl Streams {
 
     /// Moves all streams to newer rules.
     pub(super) fn begin_rules(&mut self, rules: Rules) {
+        debug_assert!(rules > self.rules, "rules never go back");
         self.rules = rules;
         for name in self.names() {
             let stream = &mut self.by_name[&name];

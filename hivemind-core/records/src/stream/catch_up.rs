@@ -12,7 +12,7 @@ use super::lifetimes::Lifetimes;
 use super::refill::RecordPage;
 use crate::model::{Revision, RevisionSet};
 use crate::request::error::unless_lost;
-use crate::storage::{AnyMap, Map, ReadError};
+use crate::storage::{Map, ReadError};
 
 /// About the size of one revision in a page, in bytes.
 const ITEM_BYTES: u64 = 32;
@@ -151,11 +151,9 @@ impl Stream {
         Ok(page.ends.iter().try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
     }
 
-    /// Whether both have the same number of entries in each map.
+    /// Whether both have the same number of entries in each map, and this one misses no more records.
     pub(crate) fn has_counts_of(&self, other: &Stream) -> bool {
-        self.records.len() == other.records.len()
-            && self.records.missing.count <= other.records.missing.count
-            && self.maps().map(AnyMap::entries)[1..] == other.maps().map(AnyMap::entries)[1..]
+        self.counts() == other.counts() && self.records.missing.count <= other.records.missing.count
     }
 
     /// Replaces the maps of the newer state, which name the files of another voter.

@@ -78,6 +78,13 @@ impl Stream {
         self.records.map.len().checked_add(state.missing_count).map(drop)
     }
 
+    /// The number of entries in each map, with the missing records. Damage and its repair change none of them.
+    pub(crate) fn counts(&self) -> [u64; MAPS] {
+        let mut counts = self.maps().map(AnyMap::entries);
+        counts[0] = self.records.len();
+        counts
+    }
+
     /// Whether the sizes of the maps fit each other.
     pub(crate) fn has_consistent_counts(&self) -> bool {
         let [_, subjects, history, history_by_subject, ends, by_end] = self.maps().map(AnyMap::entries);

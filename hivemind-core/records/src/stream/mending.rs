@@ -124,6 +124,7 @@ impl Stream {
 
     /// Takes the result of [`Stream::mend`]. Returns whether it has changed something.
     pub(crate) fn finish_mending(&mut self, mending: &Mending) -> bool {
+        let counts = self.counts();
         match mending {
             Mending::Intact(parts) => parts.iter().for_each(|part| part.set_suspect(false)),
             Mending::Records { rescue, missing } => {
@@ -151,6 +152,7 @@ impl Stream {
                 return self.refill(records.iter().map(|record| (record.head.clone().into_arc(), record.attributes))) > 0;
             }
         }
+        debug_assert_eq!(self.counts(), counts, "each entry of a damaged file is saved, derived or missing");
         true
     }
 

@@ -73,9 +73,10 @@ impl Stream {
 
     /// Takes those of these records that are missing. The stream must have kept all. Returns their number.
     pub(crate) fn refill(&mut self, records: impl IntoIterator<Item = (Arc<Record>, Attributes)>) -> u64 {
+        let counts = self.counts();
         let mut found = RevisionSet::default();
         let mut count = 0;
-        let mut ordinal = None;
+        let mut last_ordinal = None;
         for (record, attributes) in records {
             let revision = record.revision;
             if !self.records.missing.revisions.contains(revision) || self.records.missing.count == 0 {
@@ -84,8 +85,11 @@ impl Stream {
             // Another damaged file may have the record. It stays missing until that one is examined.
             let Ok(present) = self.records.map.get(&revision) else { continue };
             if present.is_none() {
-                let follows_last = ordinal.filter(|_| found.contains(revision.previous()));
-                let ordinal = *ordinal.insert(follows_last.map_or_else(|| self.ordinal_of_missing(revision), |last: u64| last + 1));
+                let ordinal = match last_ordinal {
+                    Some(last) if found.contains(revision.previous()) => last + 1,
+                    _ => self.ordinal_of_missing(revision),
+                };
+                last_ordinal = Some(ordinal);
                 self.records.map.add(revision, StoredRecord::new(ordinal, record, attributes));
                 self.records.missing.count -= 1;
             }
@@ -93,6 +97,7 @@ impl Stream {
             count += 1;
         }
         self.records.missing.rule_out(&found);
+        debug_assert_eq!(self.counts(), counts, "each record takes the place of a missing one");
         count
     }
 

@@ -8,7 +8,7 @@ use hivemind_types::rng::Rng;
 use hivemind_types::time::Time;
 
 use super::*;
-use crate::repair::{CatchUp, CatchUpStep, Plan, Repair, Situation};
+use crate::repair::{Answer, CatchUp, CatchUpStep, Plan, Question, Repair, Situation};
 use crate::storage::{FileId, FileReader, Part};
 
 const SEEDS: u64 = 12;
@@ -254,6 +254,55 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
     assert!(behind.catch_up(&mut catch_up, &mut leader, u64::MAX));
     assert_eq!(catch_up.progress().0, leader.region.data.streams[&name("log")].bytes());
     assert_same(&mut behind, &mut leader, &mut Rng::new(1));
+}
+
+/// Mostly the right answer, and otherwise one to an earlier question.
+fn confused_answer(voter: &mut TestRegion, question: &Question, earlier: &mut Vec<Answer>, rng: &mut Rng) -> Answer {
+    earlier.push(voter.region.answer_voter(question).unwrap());
+    let place = if rng.below(3) == 0 { rng.below(earlier.len() as u64) as usize } else { earlier.len() - 1 };
+    earlier[place].clone()
+}
+
+#[test]
+fn answers_to_other_questions_break_no_invariant() {
+    let mut rng = Rng::new(3);
+    let [mut damaged, mut leader] = voters();
+    work(&mut [&mut damaged, &mut leader], 150, &mut rng);
+    work(&mut [&mut leader], 40, &mut rng);
+    let files = damaged.files_of(0..1);
+    damage(&mut damaged, &files, &mut rng);
+    damaged.repair_from(&mut []);
+    let others = BTreeSet::from([NodeId::from_u64(1)]);
+    let mut earlier = vec![Answer::NOTHING];
+    let mut mismatches = 0;
+    for _ in 0..3 * SEEDS {
+        let mut region = damaged.region.clone();
+        let mut repair = Repair::default();
+        while let Some((_, question)) = repair.poll(&mut region, &others, Situation::new(1, false, damaged.time())) {
+            let answer = confused_answer(&mut leader, &question, &mut earlier, &mut rng);
+            repair.take(&mut region, answer, rng.below(3), damaged.time());
+        }
+        assert!(region.streams().eq(damaged.region.streams()));
+
+        let mut catch_up = damaged.begin_catch_up(&leader);
+        for _ in 0..200 {
+            match catch_up.poll(damaged.time()) {
+                CatchUpStep::Ask(question) => catch_up.take(confused_answer(&mut leader, &question, &mut earlier, &mut rng)),
+                CatchUpStep::Wait => {
+                    damaged.files.run_job(0);
+                }
+                CatchUpStep::Done(region) => {
+                    assert!(region.streams().eq(leader.region.streams()));
+                    break;
+                }
+                CatchUpStep::Mismatch => {
+                    mismatches += 1;
+                    break;
+                }
+            }
+        }
+    }
+    assert!(mismatches > 0);
 }
 
 #[test]
