@@ -59,13 +59,13 @@ fn elements(list: &str) -> Vec<&str> {
 }
 
 /// Returns the path of a file's module within its crate: `a::b` for `a/b.rs` and for `a/b/mod.rs`.
-fn module_path(inside: &str) -> Vec<String> {
+pub(crate) fn module_path(inside: &str) -> Vec<String> {
     let path = inside.trim_end_matches(".rs").trim_end_matches("/mod");
     path.split('/').map(ToOwned::to_owned).collect()
 }
 
 /// Returns the full paths of everything that the module `own` imports from its own crate.
-fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
+pub(crate) fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
     let from_root = code.split("crate::").skip(1).flat_map(paths_in_tree);
     let mut paths: Vec<Vec<String>> = from_root.collect();
     let is_start = |at: usize| !code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == ':');

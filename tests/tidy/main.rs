@@ -3,6 +3,7 @@
 
 mod determinism;
 mod documentation;
+mod floors;
 mod forbidden_code;
 mod imports;
 mod log_messages;
