@@ -92,7 +92,10 @@ fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replicati
             if *version == FIRST_VERSION {
                 return Ok((replication, rest));
             }
-            let (batches, read) = codec::decode_prefix::<_, MAX_REPLICATION_BYTES>(rest).map_err(SnapshotError::Malformed)?;
+            let (batches, read) = codec::decode_prefix::<DuplicateFilter, MAX_REPLICATION_BYTES>(rest).map_err(SnapshotError::Malformed)?;
+            if !batches.is_consistent() {
+                return Err(SnapshotError::Inconsistent("its counters differ from its recent batches"));
+            }
             Ok((Replication { batches, ..replication }, &rest[read..]))
         }
         found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),

@@ -7,6 +7,9 @@
 //! 2. The replica gets a later state from the leader, and skips the commands up to there.
 //! 3. No voter can read the data, so all stall at the same entry. The leader appends an *early* entry that says so. Each voter applies it before
 //!    the entry that has failed, also after a restart.
+//!
+//! In each case, all voters reach the same state at the same index. The one exception is a replica that applies the entry before it sees the
+//! early one. It has *diverged*: it applies nothing more and creates no snapshot, until it has the state of the leader.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -67,6 +70,16 @@ impl<S> Backlog<S> {
             has_diverged: false,
             shortcut: None,
             base,
+        }
+    }
+
+    pub(super) fn check_invariants(&self, applied: u64, committed: u64) {
+        assert!(self.base <= applied, "the state never goes back behind its snapshot");
+        assert!(self.entries.back().is_none_or(|(last, _)| *last <= committed), "only committed entries wait here");
+        if let Some(checkpoint) = &self.checkpoint
+            && let Some(start) = self.checkpoint_index()
+        {
+            assert_eq!(start + checkpoint.applied.len() as u64, applied, "a checkpoint has all entries since its state");
         }
     }
 
@@ -151,15 +164,15 @@ impl<S: StateMachine> RaftGroup<S> {
     /// As a stalled leader, appends a command that all voters apply before the entry that has failed. Does nothing while another one waits.
     pub(crate) fn append_early(&mut self, command: S::Command, ctx: &Context<'_>) {
         let before = self.raft.applied_index() + 1;
-        // A later time would also be that of the entries in between.
-        if let Some(time) =
-            self.state.as_ref().map(S::log_time).filter(|_| self.raft.early_entries().iter().all(|early| early.before != before))
-        {
-            let proposal = Proposal { id: self.next_internal_id(ctx), time, command };
-            self.raft.propose_early(before, codec::encode(&proposal));
-            // The log lists the early entry only after the next poll. Until then, a new attempt must not succeed without it.
-            self.backlog.failed = Some(before);
+        if self.raft.early_entries().iter().any(|early| early.before == before) {
+            return;
         }
+        // A later time would also be that of the entries in between.
+        let Some(time) = self.state.as_ref().map(S::log_time) else { return };
+        let proposal = Proposal { id: self.next_internal_id(ctx), time, command };
+        self.raft.propose_early(before, codec::encode(&proposal));
+        // The log lists the early entry only after the next poll. Until then, a new attempt must not succeed without it.
+        self.backlog.failed = Some(before);
     }
 
     /// Applies as many entries as possible. Returns the data of a newer version at which it has stopped.
@@ -168,6 +181,7 @@ impl<S: StateMachine> RaftGroup<S> {
         while self.backlog.has_work()
             && let Some((index, entry)) = self.backlog.entries.pop_front()
         {
+            debug_assert_eq!(index, self.raft.applied_index() + 1, "entries are applied in their order");
             match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(&entry, result, ctx)) {
                 Ok(()) => {
                     self.raft.set_applied_index(index);
@@ -188,8 +202,12 @@ impl<S: StateMachine> RaftGroup<S> {
                 }
             }
         }
-        self.repair_counts.stalls += u64::from(self.backlog.failed.is_some() && self.backlog.stalled_since.is_none());
-        self.backlog.stalled_since = self.backlog.failed.map(|_| self.backlog.stalled_since.unwrap_or(ctx.now.time));
+        if self.backlog.failed.is_none() {
+            self.backlog.stalled_since = None;
+        } else if self.backlog.stalled_since.is_none() {
+            self.backlog.stalled_since = Some(ctx.now.time);
+            self.repair_counts.stalls += 1;
+        }
         None
     }
 
@@ -253,9 +271,14 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Continues from a later state, as soon as the log is committed up to there.
     fn take_shortcut(&mut self, result: &mut ApplyResult<S>, ctx: &Context<'_>) {
-        let is_possible = self.backlog.can_take_shortcut();
-        let shortcut = self.backlog.shortcut.take_if(|_| is_possible);
-        let Some((last, state)) = shortcut.filter(|(index, _)| *index > self.raft.applied_index()) else { return };
+        if !self.backlog.can_take_shortcut() {
+            return;
+        }
+        let Some((last, state)) = self.backlog.shortcut.take() else { return };
+        // The replica may have recovered by itself meanwhile.
+        if last <= self.raft.applied_index() {
+            return;
+        }
         while let Some((index, entry)) = self.backlog.entries.pop_front_if(|(index, _)| *index <= last) {
             self.apply_configuration(&entry, result, ctx.now.time);
             self.raft.forget_early_entry(index);

@@ -82,6 +82,10 @@ impl Attempts {
 pub(crate) struct NextCheck(Option<Time>);
 
 impl NextCheck {
+    pub(crate) fn is_set(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Whether the time has come. The caller must then set the next one.
     pub(crate) fn take_due(&mut self, now: Time) -> bool {
         self.0.take_if(|at| *at <= now).is_some()

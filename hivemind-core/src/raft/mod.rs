@@ -11,6 +11,27 @@
 //!
 //! Any node can propose a command to any voter. The voter forwards it to the leader, whose owner decides whether to append
 //! it to the log (`GroupOutput::Proposed`). All voters and learners apply it after it is committed.
+//!
+//! # States
+//!
+//! | the node | stores entries and votes | applies entries | starts elections |
+//! |---|---|---|---|
+//! | waits for its first snapshot | no | no | no |
+//! | is a voter or learner | yes | yes | as a voter |
+//! | is stalled at unreadable data (`backlog`) | yes | no | as a voter |
+//! | was removed (`members`) | yes | yes | no |
+//! | has stopped at data of a newer version | no | no | no |
+//!
+//! # Why it is safe
+//!
+//! raft-rs decides which entries are committed. It relies on four rules, which debug builds assert:
+//!
+//! - A node votes once in a term, and sends nothing in a term before that term is durable (`raft_node`).
+//! - The log has no gap, and no committed entry is replaced (`raft_log`).
+//! - The state applies only committed entries, in their order (`backlog`).
+//! - The state and raft-rs change their voters together (`ready`).
+//!
+//! Other nodes and the disk can break these rules. So `message_validation` and `recovery` check their input first, and return errors.
 
 mod backlog;
 pub(crate) mod client;
@@ -171,7 +192,21 @@ impl<S: StateMachine> RaftGroup<S> {
             self.answer_confirmed_reads(ctx);
             self.arm_request_timer(ctx);
         }
+        if cfg!(debug_assertions) {
+            self.check_invariants();
+        }
         !self.backlog.has_work()
+    }
+
+    /// Runs after each input, so its time must not grow with the log or with the requests.
+    fn check_invariants(&self) {
+        self.raft.check_invariants();
+        self.backlog.check_invariants(self.raft.applied_index(), self.raft.commit_index());
+        assert_eq!(self.state.is_some(), self.raft.applied_index() > 0, "a state begins with a snapshot");
+        if self.state.is_none() {
+            assert!(!self.raft.is_leader(), "a node without a state cannot lead");
+            assert!(!self.members.is_removed, "a new learner waits until it is added");
+        }
     }
 
     /// Stops the group on this node. It must not apply anything after data that it does not know.

@@ -1,4 +1,12 @@
 //! Handles proposals: forwards them to the leader, appends them to the log, and returns their outcomes.
+//!
+//! | stage | the proposal | if the leader changes |
+//! |---|---|---|
+//! | forwarded | is on its way to the leader | it may be sent again |
+//! | held | waits on the leader for the next write | it is refused, because this attempt is in no log |
+//! | appended | is in the log of the leader | its outcome is unknown |
+//!
+//! A repeated proposal can be in the log twice. The state remembers recent outcomes, so the second entry changes nothing.
 
 use super::output::GroupOutput;
 use super::pending_requests::{PendingProposal, PendingRequests, Stage};
@@ -175,6 +183,7 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn append_batch(&mut self, Append { proposals, encoded, .. }: Append, ctx: &mut Context<'_>) {
+        debug_assert_eq!(proposals.len(), encoded.len(), "each proposal becomes one entry");
         if self.raft.last_index() == self.raft.applied_index() {
             self.progress_at = ctx.now.time;
         }
@@ -214,7 +223,9 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Sends an outcome to the node that made the proposal.
     pub(crate) fn send_outcome(&mut self, id: ProposalId, mut outcome: S::Outcome, ctx: &mut Context<'_>) {
-        self.state.iter().for_each(|state| state.complete_outcome(&mut outcome));
+        if let Some(state) = &self.state {
+            state.complete_outcome(&mut outcome);
+        }
         if id.node == self.node {
             self.outputs.push_back(GroupOutput::Outcome { id, outcome });
         } else {

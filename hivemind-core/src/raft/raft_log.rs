@@ -2,6 +2,8 @@
 //!
 //! The state already contains what the snapshot and the applied entries say. So if these are large, only the disk keeps them. A follower that needs
 //! them gets a new snapshot of the state.
+//!
+//! The disk loses an entry only after a snapshot covers it, or if a leader replaces it before its commit.
 
 use std::cell::Cell;
 
@@ -83,6 +85,18 @@ impl RaftLog {
         log
     }
 
+    /// Checks only the ends of the log. [`RaftLog::append`] checks where new entries begin.
+    pub(super) fn check_invariants(&self) {
+        assert!(self.before_on_disk <= self.snapshot_index(), "the disk has all entries after the snapshot");
+        assert!(self.snapshot_index() <= self.hard_state.commit, "a snapshot covers only committed entries");
+        assert!(self.hard_state.commit <= self.last(), "the log has all committed entries");
+        assert!(self.early.last().is_none_or(|early| early.index <= self.last()), "an early entry is in the log");
+        if let Some(last) = self.entries.last() {
+            assert_eq!(last.index, self.last(), "the entries have no gap");
+            assert!(last.term <= self.hard_state.term, "no entry has a later term than the node");
+        }
+    }
+
     pub(super) fn entry_bytes(&self) -> usize {
         self.entry_bytes
     }
@@ -108,9 +122,12 @@ impl RaftLog {
     /// Appends entries. They replace existing entries from the first new index on.
     pub(super) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
+        debug_assert!(first.index > self.hard_state.commit, "a committed entry is never replaced");
+        debug_assert!(self.term_of(first.index - 1).is_some_and(|term| term <= first.term), "new entries continue the log");
         let keep = usize::try_from(first.index - self.before.0 - 1).expect("the number of entries fits in memory");
         // Replaced entries were never committed, so they are after the snapshot.
-        let (replaced, added) = (bytes(&self.entries[keep.min(self.entries.len())..]), bytes(entries));
+        let replaced = bytes(&self.entries[keep.min(self.entries.len())..]);
+        let added = bytes(entries);
         self.entry_bytes = self.entry_bytes - replaced + added;
         self.memory_bytes = self.memory_bytes - replaced + added;
         self.early.retain(|early| early.index < first.index);
@@ -125,7 +142,8 @@ impl RaftLog {
         self.before_on_disk = self.before.0;
         self.entries.clear();
         self.early.clear();
-        (self.entry_bytes, self.memory_bytes) = (0, 0);
+        self.entry_bytes = 0;
+        self.memory_bytes = 0;
         self.set_snapshot(snapshot, None);
     }
 
@@ -206,6 +224,7 @@ impl RaftLog {
         self.set_snapshot(snapshot, Some(digest));
         self.entry_bytes = bytes(self.entries_above(self.snapshot_index()));
         self.drop_entries(usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
+        debug_assert_eq!(self.memory_bytes, bytes(&self.entries), "the counter matches the entries");
         writes.extend(self.compact_disk(below));
         writes
     }
@@ -220,6 +239,10 @@ impl RaftLog {
     }
 
     pub(super) fn set_hard_state(&mut self, hard_state: HardState) {
+        let former = &self.hard_state;
+        let has_voted = hard_state.term == former.term && former.vote != raft::INVALID_ID;
+        debug_assert!(!has_voted || hard_state.vote == former.vote, "a node votes once in a term");
+        debug_assert!(hard_state.commit >= former.commit, "a commit is final");
         self.hard_state = hard_state;
     }
 

@@ -1,5 +1,8 @@
 //! Linearizable reads (ReadIndex, Ongaro's thesis, section 6.4). The leader confirms with a quorum that it is still the
 //! leader. It answers after it has applied all entries that were committed when the read arrived.
+//!
+//! A read is *pending* until the quorum has answered, then *confirmed* with a Raft index, and *readable* when that index is applied.
+//! Only heartbeats that left after its arrival confirm it. So no later leader had committed anything when the read began.
 
 use super::output::GroupOutput;
 use super::pending_requests::PendingRead;

@@ -1,4 +1,7 @@
 //! Processes the work that raft-rs requests: sends messages, persists writes and applies committed entries.
+//!
+//! The state decides whether a committed change of the voters is still possible, and raft-rs follows it. All nodes have the same state at
+//! that entry, so all decide alike.
 
 use hivemind_records::store::ReadError;
 
@@ -115,12 +118,17 @@ impl<S: StateMachine> RaftGroup<S> {
         let (Some(events), Some(state)) = (events, &self.state) else { return };
         result.events.extend(events);
         self.raft.apply_change(changes, !state.is_in_group(self.node));
+        debug_assert!(
+            !self.raft.is_installed() || state.configuration().matches(&self.raft.conf_state()),
+            "the state and raft-rs have the same voters"
+        );
         self.members.update_former(self.contacts.nodes(), |node| state.is_in_group(node));
         self.contacts.retain(|node| state.is_in_group(node));
     }
 
     /// Replaces the state with a snapshot from the leader. The snapshot, or the log up to its index, is already durable.
     pub(super) fn install_snapshot(&mut self, state: S, index: u64, now: Time) {
+        debug_assert!(index >= self.raft.applied_index(), "a snapshot never sets the state back");
         self.clock.on_state_changed(self.state.as_ref().map(S::log_time).unwrap_or_default(), state.log_time(), now);
         self.raft.set_applied_index(index);
         let later_entries = std::mem::take(&mut self.backlog.entries);

@@ -1,4 +1,7 @@
 //! Creates snapshots when they are due.
+//!
+//! A snapshot is *due*, then *being encoded* from a clone of the state, and then *stored*. Its write comes before the one that compacts the
+//! log. So after a crash, the disk has either the snapshot or the entries that it covers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -135,7 +138,10 @@ impl<S: StateMachine> RaftGroup<S> {
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
         let is_due = is_needed || self.renewal.is_due || (is_due && is_worthwhile);
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
-        let Some(state) = self.state.as_ref().filter(|_| is_new && is_due && self.snapshot_builder.is_none()) else { return };
+        if !is_new || !is_due || self.snapshot_builder.is_some() {
+            return;
+        }
+        let Some(state) = &self.state else { return };
         let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
         let files = self.handles_of(state);
         // The same index is only encoded again for a follower, and is not stored.
@@ -204,7 +210,9 @@ impl<S: StateMachine> RaftGroup<S> {
         self.receiver = files.clone().map(StateReceiver::new);
         self.backlog.checkpoint = None;
         self.files = files;
-        self.state.take().into_iter().for_each(|state| self.set_state(state));
+        if let Some(state) = self.state.take() {
+            self.set_state(state);
+        }
     }
 
     /// Takes the state of the snapshot with which the log begins.
@@ -251,7 +259,10 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         // Two snapshots cannot have the same index.
         let after = self.raft.snapshot_index();
-        match self.raft.leader().filter(|_| self.renewal.is_due && self.raft.last_index() == after) {
+        if !self.renewal.is_due || self.raft.last_index() != after {
+            return;
+        }
+        match self.raft.leader() {
             Some(leader) if leader == self.node => self.provide_entry(after),
             Some(leader) if self.has_peer_messages => PeerMessage::EntryWanted { after }.send(self.id, leader, ctx),
             _ => {}
@@ -260,7 +271,9 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// See [`FileBacked::set_room_of_others`](hivemind_records::store::FileBacked::set_room_of_others).
     pub(crate) fn set_room_of_others(&mut self, bytes: i64) {
-        self.state.as_mut().and_then(S::file_backed_mut).into_iter().for_each(|data| data.set_room_of_others(bytes));
+        if let Some(data) = self.state.as_mut().and_then(S::file_backed_mut) {
+            data.set_room_of_others(bytes);
+        }
     }
 
     /// Continues the snapshot in progress, and repeats an overdue request for a chunk.

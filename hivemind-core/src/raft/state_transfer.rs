@@ -2,6 +2,9 @@
 //!
 //! The snapshot of a large region only names files. A new learner [fetches these](super::file_transfer). A voter with a state of its own
 //! [fetches the records that it lacks](super::record_transfer).
+//!
+//! A snapshot *arrives* in chunks, is an *offer* while its files or records are fetched, and is then *installed*. raft-rs sees it only at the
+//! last step. So the follower never acknowledges a state whose records are not on its disk.
 
 use std::sync::Arc;
 

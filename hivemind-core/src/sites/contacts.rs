@@ -1,4 +1,7 @@
 //! What the voters have heard from the sites. They tell each other, so a site or a ship needs contact with only one of them.
+//!
+//! A member is *heard*, then *silent*, and then *cut off* by a mark of the leader. The leader counts silence only while it has led without a
+//! pause, because it may have been cut off itself before. A wrong mark costs traffic, but no membership, and ends when the member returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -55,6 +58,7 @@ impl Contacts {
     }
 
     pub(super) fn handle_keepalive(&mut self, host: NodeId, failed: &[NodeId], state: &ClusterState, ctx: &Context<'_>) {
+        debug_assert!(host == ctx.node || self.unshared_members.contains(&host), "the frame of a keepalive is recorded first");
         let is_silent = |node: NodeId| state.is_cut_off(node) && !self.heard_at.contains_key(&node);
         let is_confirmed = |node: &NodeId| is_silent(*node) && state.stays_when_down(*node) && state.site_of(*node) == state.site_of(host);
         self.failed_aboard.extend(failed.iter().copied().filter(is_confirmed));
@@ -82,7 +86,11 @@ impl Contacts {
     pub(super) fn tick(&mut self, is_leader: bool, state: &ClusterState, ctx: &mut Context<'_>) -> Vec<ControlOperation> {
         let now = ctx.now.time;
         let was_paused = now.since(self.next_review) > ctx.settings.membership.keepalive_interval;
-        self.leads_since = is_leader.then(|| self.leads_since.filter(|_| !was_paused).unwrap_or(now));
+        if !is_leader {
+            self.leads_since = None;
+        } else if was_paused || self.leads_since.is_none() {
+            self.leads_since = Some(now);
+        }
         self.announce_events(state, ctx);
         let is_due = now >= self.next_review;
         if is_due || self.has_new_home {
@@ -95,7 +103,9 @@ impl Contacts {
         self.forget_old(state, ctx);
         let failed = std::mem::take(&mut self.failed_aboard).into_iter().filter(|node| !self.heard_at.contains_key(node));
         let mut marks: Vec<_> = failed.map(|node| ControlOperation::AnnounceRestart { node, grace: Duration::ZERO }).collect();
-        if let Some(since) = self.leads_since.filter(|_| !ctx.is_late()) {
+        if let Some(since) = self.leads_since
+            && !ctx.is_late()
+        {
             marks.extend(self.silent_members(since, state, ctx).into_iter().map(|node| ControlOperation::MarkCutOff { node }));
         }
         marks
@@ -138,6 +148,10 @@ impl Contacts {
         }
         silent.retain(|node| !state.restarting().contains_key(node));
         silent.truncate(MAX_MARKS);
+        debug_assert!(
+            silent.is_empty() || ctx.now.time.since(since) > neighborhood_patience(ctx.settings).min(ship_patience(ctx.settings)),
+            "a new leader listens before it marks"
+        );
         silent
     }
 

@@ -5,6 +5,9 @@
 //! | `uplink` | hosts of ships | keeps one connection ashore |
 //! | `contacts` | voters | finds the members that are cut off, and tells ships of new events |
 //! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
+//!
+//! Silence between sites does not show which side has failed. So this subsystem only marks or hides members, and ends no membership.
+//! It stores nothing. A node that loses one of these jobs forgets what it knew there, and counts silence from zero if the job returns.
 
 mod contacts;
 mod message;
@@ -58,9 +61,12 @@ impl Sites {
         state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Vec<ControlOperation> {
-        let Some(own) = state.member(ctx.node).filter(|_| state.has_feature(SITES)) else {
-            *self = Sites::default();
-            return Vec::new();
+        let own = match state.member(ctx.node) {
+            Some(own) if state.has_feature(SITES) => own,
+            _ => {
+                *self = Sites::default();
+                return Vec::new();
+            }
         };
         self.is_degraded = leader.is_degraded;
         if !own.is_aboard() {
@@ -167,7 +173,10 @@ impl Sites {
 
 /// The members of this node's site whose announced restart should have ended. While the site is cut off, no event says whether it has.
 pub(crate) fn overdue_restarts(state: &ClusterState, ctx: &Context<'_>) -> OrdSet<NodeId> {
-    let Some(site) = state.site_of(ctx.node).filter(|_| state.is_full()) else { return OrdSet::new() };
+    if !state.is_full() {
+        return OrdSet::new();
+    }
+    let Some(site) = state.site_of(ctx.node) else { return OrdSet::new() };
     let overdue = state.restarting().keys().filter(|node| state.restarting_until(**node).is_some_and(|until| until <= ctx.now.wall));
     overdue.copied().filter(|node| state.site_of(*node) == Some(site)).collect()
 }

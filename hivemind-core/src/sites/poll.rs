@@ -1,4 +1,7 @@
 //! Asks a few members of one part of the cluster, the *contacts*, again and again.
+//!
+//! A part is *unknown* until its first answer, and then *answered*. It is *silent* if no contact has answered for some time. One answer ends
+//! the silence. Time in which this node is late, or its link is busy, does not count. So a slow node does not hide healthy members.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -118,6 +121,18 @@ impl Poll {
             contact.unanswered_since.get_or_insert(now);
             self.unanswered_since.get_or_insert(now);
         }
+        if cfg!(debug_assertions) {
+            self.check_invariants();
+        }
+    }
+
+    fn check_invariants(&self) {
+        assert!(self.contacts.len() <= MAX_CONTACTS, "a poll has few contacts");
+        assert!(!self.is_silent || self.unanswered_since.is_some(), "only a part that was asked can be silent");
+        assert_eq!(self.round_trip.is_none(), self.samples.is_empty(), "the round trip is measured");
+        if !self.failed.is_empty() {
+            assert!(self.question == Question::Verdicts && self.first_answer_at.is_some(), "only verdicts make a member fail");
+        }
     }
 
     /// The time without any answer after which the whole part is out of reach.
@@ -173,7 +188,11 @@ impl Poll {
     /// A member of this part has answered a ping, perhaps one of another subsystem.
     pub(super) fn handle_pong(&mut self, node: NodeId, token: u64, now: Time) {
         self.on_answer(node, now);
-        let Some(contact) = self.contacts.get_mut(&node).filter(|_| self.question == Question::Reach) else { return };
+        // A contact that owes verdicts has not answered yet.
+        if self.question != Question::Reach {
+            return;
+        }
+        let Some(contact) = self.contacts.get_mut(&node) else { return };
         contact.unanswered_since = None;
         let sample = now.since_origin().checked_sub(Duration::from_micros(token));
         let Some(sample) = sample.filter(|sample| *sample < GIVE_UP_AFTER * 2) else { return };

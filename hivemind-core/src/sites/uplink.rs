@@ -1,6 +1,13 @@
 //! The one connection that a host of a ship keeps ashore, to its *home voter*.
 //!
 //! A keepalive renews the mapping of the NAT, and shows the voters that the host is alive. If the voter does not answer, the next one is tried.
+//!
+//! | state | ends when |
+//! |---|---|
+//! | trying a voter | a voter answers, or [`ATTEMPTS`] keepalives get no answer |
+//! | connected | as many get no answer or show no leader, the voter loses its vote, or the connection closes |
+//!
+//! The voters are tried in a circle, so the host finds any that it can reach. They share what they hear, so the choice decides no mark.
 
 use std::time::Duration;
 
@@ -34,7 +41,7 @@ pub(super) struct Uplink {
 
 impl Uplink {
     pub(super) fn home_voter(&self) -> Option<NodeId> {
-        self.target.filter(|_| self.is_connected)
+        if self.is_connected { self.target } else { None }
     }
 
     /// The number of voters that were tried in vain since the last answer.
@@ -64,9 +71,22 @@ impl Uplink {
             self.target = self.next_voter(state, ctx.node);
             self.is_connected = false;
         }
-        self.unanswered += usize::from(!is_excused);
+        if !is_excused {
+            self.unanswered += 1;
+        }
         self.sent_at = Some(now);
+        if cfg!(debug_assertions) {
+            self.check_invariants(state);
+        }
         self.target
+    }
+
+    fn check_invariants(&self, state: &ClusterState) {
+        assert!(self.target.is_none_or(|voter| state.is_voter(voter)), "only voters get keepalives");
+        if self.is_connected {
+            assert!(self.target.is_some(), "a connection leads to a voter");
+            assert_eq!(self.failed_voters(), 0, "a host with a home voter is not offline");
+        }
     }
 
     /// Each ship has an order of its own, which spreads the ships. Subscribers come first, because the same connection then carries configs.

@@ -2,6 +2,9 @@
 //!
 //! The subscriber pings each other site. While no leader removes failed members, it also asks each neighborhood for its verdicts. A subscriber
 //! on a ship sends nothing ashore for this, unless its uplink is down.
+//!
+//! A member is *hidden* while its whole part is silent, or while its neighbors say that it has failed. That changes only the view of this
+//! node. A member can speak only of its own neighborhood, so a false verdict hides nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -84,8 +87,9 @@ pub(super) struct Watch {
 impl Watch {
     pub(super) fn tick(&mut self, situation: Situation, state: &ClusterState, ctx: &mut Context<'_>) {
         let own = ctx.node;
-        let has_new_state = self.position.replace(state.position()) != Some(state.position());
+        let has_new_state = self.position != Some(state.position());
         if has_new_state {
+            self.position = Some(state.position());
             self.read_state(own, state);
         }
         let wanted = self.wanted_parts(situation, own, state);
@@ -104,6 +108,17 @@ impl Watch {
             }
         }
         self.update_hidden(has_new_state, own, state);
+        if cfg!(debug_assertions) {
+            self.check_invariants(own, state);
+        }
+    }
+
+    fn check_invariants(&self, own: NodeId, state: &ClusterState) {
+        assert!(!self.hidden.contains(&own), "a node never hides itself");
+        assert!(self.hidden.is_empty() || self.polls.values().any(Poll::hides_members), "a running poll can bring hidden members back");
+        for (part, poll) in &self.polls {
+            assert!(poll.failed.iter().all(|node| part.contains(*node, own, state)), "verdicts count only within their neighborhood");
+        }
     }
 
     fn read_state(&mut self, own: NodeId, state: &ClusterState) {
@@ -159,9 +174,14 @@ impl Watch {
     }
 
     pub(super) fn handle_pong(&mut self, sender: NodeId, token: u64, own: NodeId, state: &ClusterState, now: Time) {
-        let Some((home, _)) = state.neighborhood_of(sender).filter(|_| !self.polls.is_empty()) else { return };
+        if self.polls.is_empty() {
+            return;
+        }
+        let Some((home, _)) = state.neighborhood_of(sender) else { return };
         for part in [Part::Neighborhood(home), Part::Site(site_name(sender, state)), Part::Shore] {
-            if let Some(poll) = self.polls.get_mut(&part).filter(|_| part.contains(sender, own, state)) {
+            if let Some(poll) = self.polls.get_mut(&part)
+                && part.contains(sender, own, state)
+            {
                 poll.handle_pong(sender, token, now);
             }
         }

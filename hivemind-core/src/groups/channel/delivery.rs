@@ -1,4 +1,15 @@
 //! Tracks one request, and decides what to do while its answer is missing.
+//!
+//! | state | event | next step |
+//! |---|---|---|
+//! | unsent | it is due | send the body |
+//! | sent | no answer in time | inquire, ahead of large frames |
+//! | sent | the voter does not work on it | inquire behind the large frames |
+//! | behind bulk | the voter still does not work on it | the body or the answer is lost: repeat it |
+//! | sent | inquiries get no response | the voter is silent: ask another one |
+//! | any | the voter refuses | it is unsent again |
+//!
+//! Large frames keep their order. So an inquiry behind them cannot overtake the body, and a working connection carries each body once.
 
 use std::time::Duration;
 
@@ -116,7 +127,11 @@ impl Delivery {
 
     /// Call this when the request is due. Voters of released versions know no inquiries.
     pub(super) fn next_step(&mut self, can_inquire: bool, ctx: &Context<'_>) -> Step {
-        let Some(voter) = self.voter.filter(|_| self.is_sent) else { return Step::Send };
+        debug_assert!(self.due_at <= ctx.now.time, "an early step would count an answer as missing");
+        if !self.is_sent {
+            return Step::Send;
+        }
+        let voter = self.voter.expect("a sent request has a voter");
         let now = ctx.now.time;
         self.due_at = now + response_time(voter, ctx) + (self.progress_at.since(self.started_at) / 4).min(MAX_INQUIRY_PAUSE);
         let is_link_busy = ctx.link(voter).is_busy(now);
@@ -134,6 +149,7 @@ impl Delivery {
 
     /// Handles a response of the voter to which the body was sent.
     pub(super) fn on_status(&mut self, status: Status, lane: Lane, ctx: &Context<'_>) -> Finding {
+        debug_assert!(self.is_sent, "only the voter that owes the response can report a loss");
         if let Status::Working { idle } = status {
             self.is_behind_bulk = false;
             self.on_progress(ctx.now.time - idle);
@@ -144,7 +160,9 @@ impl Delivery {
             return Finding::Nothing;
         }
         self.unanswered = 0;
-        match (lane, std::mem::replace(&mut self.is_behind_bulk, lane == Lane::Fast)) {
+        let was_behind_bulk = self.is_behind_bulk;
+        self.is_behind_bulk = lane == Lane::Fast;
+        match (lane, was_behind_bulk) {
             (Lane::Fast, false) => Finding::Unclear,
             // The connection works, and still carries large frames. The transport closes it if these make no progress.
             (Lane::Fast, true) => {

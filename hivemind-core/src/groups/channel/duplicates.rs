@@ -1,6 +1,9 @@
 //! Recognizes a batch that is in the log twice. This is a part of the replicated state.
 //!
 //! Each batch names the earlier ones that its sender may still repeat. So the filter has a few outcomes for each sender, at any rate.
+//!
+//! A batch goes from [`Seen::Never`] to [`Seen::Applied`] to [`Seen::Closed`], and may skip the middle. It is applied only in the first state.
+//! It returns there only if its sender is forgotten, which takes tens of thousands of newer senders.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -50,6 +53,13 @@ impl DuplicateFilter {
         self.senders.is_empty()
     }
 
+    /// Whether the counters match the batches. A filter from a snapshot must pass this before its use.
+    pub(crate) fn is_consistent(&self) -> bool {
+        let bytes: usize = self.senders.values().map(Sender::bytes).sum();
+        let has_valid_numbers = |sender: &Sender| sender.open.iter().all(|(number, _)| *number <= sender.last);
+        self.bytes == bytes && self.senders.values().all(has_valid_numbers)
+    }
+
     pub(crate) fn find(&self, sender: SenderId, number: u64) -> Seen<'_> {
         let Some(sender) = self.senders.get(&sender).filter(|sender| number <= sender.last) else { return Seen::Never };
         match sender.open.iter().find(|(open, _)| *open == number) {
@@ -70,8 +80,10 @@ impl DuplicateFilter {
         sender.used_at = outcomes.position;
         sender.open.push((number, Some(outcomes)));
         self.bytes += sender.bytes();
+        debug_assert!(matches!(self.find(head.sender, number), Seen::Applied(_)), "a repetition gets the same outcomes");
         if self.bytes > MAX_BYTES || self.senders.len() > MAX_SENDERS {
             self.shrink();
+            debug_assert!(self.is_consistent(), "the counters match the batches");
         }
     }
 

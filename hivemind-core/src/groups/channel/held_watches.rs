@@ -1,4 +1,7 @@
 //! On a voter: repeats the waits of ships until there is news. Each repetition is an ordinary query, with the rights of that moment.
+//!
+//! A watch is *held* until its answer leaves, and then *unconfirmed* until the ship ends it. Reminders tell the ship of a lost answer.
+//! Both states have a time limit, so a ship that is gone leaves nothing behind.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -90,6 +93,8 @@ impl HeldWatches {
     }
 
     pub(crate) fn send_reminders(&mut self, group: GroupId, ctx: &mut Context<'_>) {
+        debug_assert!(self.held.len() + self.unconfirmed.len() <= MAX_WATCHES, "both states share the limit");
+        debug_assert!(self.unconfirmed.is_empty() || self.next_round.is_set(), "a timer ends each unconfirmed watch");
         if !self.next_round.take_due(ctx.now.time) {
             return;
         }

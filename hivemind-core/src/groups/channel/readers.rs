@@ -2,6 +2,15 @@
 //!
 //! A reader confirms what has arrived. If too much is unconfirmed, the voter keeps the query instead of its answer, and answers it again when
 //! there is room. So it drops no answer, and its memory is bounded.
+//!
+//! | a query | its answer counts as |
+//! |---|---|
+//! | waits for the replica | nothing |
+//! | is parked, because its answer had no room | nothing |
+//! | has its turn, and waits for the replica again | `reserved` |
+//! | is answered | `unsent`, then `unbilled`, then `unconfirmed` until the receipt |
+//!
+//! The second answer is newer than the first, so a linearizable query stays so. A false receipt frees only the room of its own reader.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -253,6 +262,10 @@ impl Readers {
         if now.since(self.checked_at) < Duration::from_secs(1) {
             return;
         }
+        // The sums are computed again below, which would hide a wrong one.
+        if cfg!(debug_assertions) {
+            self.check_invariants();
+        }
         self.checked_at = now;
         self.has_new_room = true;
         self.readers.retain(|id, reader| {
@@ -265,6 +278,21 @@ impl Readers {
         });
         self.used_room = self.readers.values().map(Reader::used_room).sum();
         self.query_bytes = self.readers.values().map(|reader| reader.query_bytes).sum();
+    }
+
+    fn check_invariants(&self) {
+        for (id, reader) in &self.readers {
+            let query_bytes: usize = reader.open.values().map(|open| open.bytes).sum();
+            let unsent: usize = reader.answers.iter().map(|(_, answer)| size_of_answer(answer.as_ref())).sum();
+            assert_eq!(reader.query_bytes, query_bytes, "a reader counts its open queries");
+            assert_eq!(reader.unsent, unsent, "a reader counts its unsent answers");
+            assert!(reader.answers.is_empty() || self.with_answers.contains(id), "each answer is sent");
+            assert!(reader.parked.iter().all(VecDeque::is_empty) || self.turns.contains(id), "each parked query gets a turn");
+        }
+        let used_room: usize = self.readers.values().map(Reader::used_room).sum();
+        let query_bytes: usize = self.readers.values().map(|reader| reader.query_bytes).sum();
+        assert_eq!(self.used_room, used_room, "all used room belongs to a reader");
+        assert_eq!(self.query_bytes, query_bytes, "all open queries belong to a reader");
     }
 }
 

@@ -1,6 +1,9 @@
 //! Brings the queries of this node to a voter, if the node cannot answer them itself.
 //!
 //! Queries travel together, but each has its own number, because some wait for a change.
+//!
+//! A query is *new* while it waits for others to share a frame. Then its [`Delivery`] tracks it until it is answered or expires. It changes
+//! nothing, so any voter may get it again. No number is used twice, so a late answer cannot reach a later query.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -124,6 +127,18 @@ impl Reads {
                 end if end > now && voters.have_channel => self.gathering_end.set(end, ctx),
                 _ => self.tend_from(first, voters, ctx),
             }
+        }
+        if cfg!(debug_assertions) {
+            self.check_invariants();
+        }
+    }
+
+    fn check_invariants(&self) {
+        let Some((last, _)) = self.open.last_key_value() else { return };
+        assert!(*last <= self.last_number, "the next number is unused");
+        match self.first_new {
+            Some(_) => assert!(self.gathering_end.is_set(), "a timer sends the new queries"),
+            None => assert!(self.next_check.is_set(), "a timer ends each query"),
         }
     }
 

@@ -97,6 +97,17 @@ fn a_full_filter_forgets_outcomes_but_applies_nothing_twice() {
 }
 
 #[test]
+fn a_stored_filter_with_a_wrong_size_is_inconsistent() {
+    let mut filter = DuplicateFilter::default();
+    filter.insert(&head(1, &[]), 1, outcomes(1, 8));
+    let is_consistent = |bytes: &[u8]| codec::decode::<DuplicateFilter, 1024>(bytes).unwrap().is_consistent();
+    let mut bytes = codec::encode(&filter);
+    assert!(is_consistent(&bytes));
+    *bytes.last_mut().unwrap() -= 1;
+    assert!(!is_consistent(&bytes));
+}
+
+#[test]
 fn calls_wait_only_for_callers_that_were_answered_with_them() {
     let now = Time::from_origin(Duration::from_secs(1));
     let mut gathering = Gathering::default();

@@ -2,6 +2,9 @@
 //!
 //! A voter ends each wait after two seconds with an *idle answer*, and the reader asks again. A ship asks the voter to do that in its place,
 //! which is a *watch*. Until the voter has news, the ship gives its readers the last idle answer, at the usual pace.
+//!
+//! A watch is *prepared* by an idle answer, and *started* when a reader repeats its wait. It ends with news, or at any doubt about the voter.
+//! Its readers then ask as usual. A repeated idle answer does not advance a reader, so a lost watch delays records, but skips none.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -59,7 +62,9 @@ impl Watch {
 
     /// Otherwise, the voter would send reminders, or news that no reader wants.
     fn tell_end(&self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
-        if let Some(number) = self.number.filter(|_| Some(self.home_voter) == ctx.timers.links.home_voter) {
+        if let Some(number) = self.number
+            && Some(self.home_voter) == ctx.timers.links.home_voter
+        {
             Request::EndWatch(number).send(voters.group, own_id(0, ctx), self.voter, ctx);
         }
     }
@@ -157,6 +162,18 @@ impl Watches {
             }
             let due_at = watch.readers.front().map_or(now + QUERY_WAIT, |(_, due_at)| *due_at);
             self.next_check.set(due_at.max(now + CHECK_INTERVAL), ctx);
+        }
+        if cfg!(debug_assertions) {
+            self.check_invariants();
+        }
+    }
+
+    fn check_invariants(&self) {
+        assert!(self.watches.len() <= MAX_WATCHES, "one inquiry can name all watches");
+        assert!(self.watches.is_empty() || self.next_check.is_set(), "a timer ends each watch");
+        for watch in self.watches.values() {
+            assert!(watch.readers.is_empty() || watch.number.is_some(), "readers wait only while a voter watches for them");
+            assert!(watch.readers.iter().is_sorted_by_key(|(_, due_at)| due_at), "the first reader is due first");
         }
     }
 

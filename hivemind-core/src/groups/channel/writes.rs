@@ -1,4 +1,13 @@
 //! Gathers the commands of this node into batches, and brings each to the leader.
+//!
+//! | a call | if its time ends |
+//! |---|---|
+//! | waits in a queue | it is refused |
+//! | is in an open batch whose attempts were all refused | it is refused |
+//! | is in an open batch that may be in a log | its outcome is unknown |
+//!
+//! Each call is in one of these places until it gets its one outcome. A batch that may be in a log keeps its number, so the voters recognize
+//! a repetition. They keep its outcomes while later batches name it as open.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -140,7 +149,28 @@ impl Writes {
             for class in 0..self.queues.len() {
                 self.drain_queue(class, voters, ctx);
             }
+            if cfg!(debug_assertions) {
+                self.check_invariants();
+            }
         }
+    }
+
+    fn check_invariants(&self) {
+        let mut calls = 0;
+        for (class, queue) in self.queues.iter().enumerate() {
+            let batches = self.open.values().filter(|open| open.class == class);
+            let bytes: usize = batches.clone().map(|open| open.batch.commands.len()).sum();
+            assert_eq!(queue.open_batches, batches.count(), "a queue counts its open batches");
+            assert_eq!(queue.open_bytes, bytes, "a queue counts the bytes of its open batches");
+            calls += queue.calls.len();
+        }
+        for (number, open) in &self.open {
+            assert!(*number <= self.last_number, "the next number is unused");
+            assert!(open.decided < open.calls.len(), "a batch closes with its last outcome");
+            calls += open.calls[open.decided..].iter().flatten().count();
+        }
+        assert_eq!(self.calls, calls, "each call without an outcome is in a queue, or undecided in a batch");
+        assert!(calls == 0 || self.next_check.is_set(), "a timer ends each call");
     }
 
     fn drain_queue(&mut self, class: usize, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
@@ -172,6 +202,7 @@ impl Writes {
     }
 
     fn insert(&mut self, open: OpenBatch) -> u64 {
+        debug_assert!(!open.may_be_appended && open.decided == 0, "with a new number, an appended batch would be applied twice");
         self.last_number += 1;
         self.open.insert(self.last_number, open);
         self.last_number
@@ -258,6 +289,7 @@ impl Writes {
         if let Form::Many(head) = &mut batch.form {
             let earlier = self.open.range(..number).filter(|(_, open)| matches!(open.batch.form, Form::Many(_)));
             head.open = earlier.map(|(number, _)| *number).collect();
+            debug_assert!(batch.is_valid(), "the voters accept each batch of a correct node");
         } else {
             id.node = self.open[&number].node;
             patience = Duration::from_millis((batch.commands.len() / BYTES_PER_MILLISECOND) as u64);
@@ -265,7 +297,10 @@ impl Writes {
         let open = self.open.get_mut(&number).expect("the batch is open");
         open.may_be_appended |= open.delivery.is_sent;
         // The voters would drop it while this node is not a member, or has another id.
-        let Some(voter) = voter.filter(|_| id.node == ctx.node && !id.node.is_none()) else { return open.delivery.postpone(ctx.now.time) };
+        if id.node != ctx.node || id.node.is_none() {
+            return open.delivery.postpone(ctx.now.time);
+        }
+        let Some(voter) = voter else { return open.delivery.postpone(ctx.now.time) };
         open.delivery.on_sent(voter, patience, ctx);
         let proposal = Proposal { id, time: ctx.now.wall, command: batch };
         if voter == ctx.node {

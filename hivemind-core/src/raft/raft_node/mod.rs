@@ -4,6 +4,10 @@
 //! - Deterministic election timeouts, since raft-rs draws them from a thread-local random generator.
 //! - Delayed messages: they wait until the writes that they depend on are durable (raft-rs' asynchronous ready).
 //! - Validation of messages from the network before raft-rs handles them.
+//!
+//! A term or a vote is first *in memory*, then *written*, which means passed to the driver, and then *durable*. A message waits for the
+//! last step. So a crash cannot take back what another node has heard. A leader may send entries while it writes them, because raft-rs
+//! counts its own copy only when that is durable.
 
 mod snapshots;
 
@@ -167,6 +171,17 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
+    pub(super) fn check_invariants(&self) {
+        self.raft.store().check_invariants();
+        assert!(self.applied_index <= self.commit_index(), "only committed entries are applied");
+        assert!(self.durable_term <= self.written.term, "a term is written before it is durable");
+        assert!(self.written.term <= self.term(), "the term never falls");
+        if self.pending_writes.is_empty() {
+            assert_eq!(self.durable_term, self.written.term, "a new term has a pending write until it is durable");
+            assert!(self.snapshot_index() <= self.applied_index, "a durable snapshot is installed");
+        }
+    }
+
     pub(super) fn is_leader(&self) -> bool {
         self.raft.raft.state == StateRole::Leader
     }
@@ -279,15 +294,13 @@ impl<S: StateMachine> RaftNode<S> {
         self.pending_writes.iter().any(|write| write.has_log_entries)
     }
 
-    #[cfg(test)]
     pub(super) fn conf_state(&self) -> raft::eraftpb::ConfState {
         self.raft.raft.prs().conf().to_conf_state()
     }
 
     /// Whether no snapshot from the leader is being written. raft-rs adopts its configuration before the state does.
-    #[cfg(test)]
     pub(super) fn is_installed(&self) -> bool {
-        self.pending_writes.iter().all(|write| write.snapshot.is_none())
+        self.raft.snap().is_none() && self.pending_writes.iter().all(|write| write.snapshot.is_none())
     }
 
     /// Advances raft-rs' clock by one tick.
@@ -475,6 +488,7 @@ impl<S: StateMachine> RaftNode<S> {
     /// `call` must be new for each call, also if the read is repeated. raft-rs matches heartbeat responses by their context, and
     /// confirms all reads that it got before. With a context that was used before, a late response would confirm a later read.
     pub(super) fn read_index(&mut self, read: ProposalId, call: ProposalId) {
+        debug_assert!(self.is_established(), "only an established leader knows the commit index");
         self.raft.read_index(codec::encode(&(read, call)));
     }
 
@@ -545,18 +559,19 @@ impl<S: StateMachine> RaftNode<S> {
         let entries = ready.take_entries();
         let hard_state = ready.hs().cloned().unwrap_or_else(|| self.raft.store().hard_state().clone());
         let store = self.raft.mut_store();
-        store.set_hard_state(hard_state.clone());
         if let Some(snapshot) = &snapshot {
             writes.push(raft_log::snapshot_write(snapshot));
             writes.push(RaftWrite::Compact { below: snapshot.get_metadata().index + 1 });
             store.install(snapshot.clone());
         }
         store.append(&entries);
+        store.set_hard_state(hard_state.clone());
         let voted = (hard_state.term, hard_state.vote) != (self.written.term, self.written.vote);
         if voted || !entries.is_empty() || snapshot.is_some() {
             let changed = Some(&hard_state).filter(|state| **state != self.written);
             writes.push(raft_log::log_write(changed, &entries));
-            (self.written, self.idle_ticks) = (hard_state, 0);
+            self.written = hard_state;
+            self.idle_ticks = 0;
         }
         (writes, snapshot)
     }
@@ -598,8 +613,7 @@ impl<S: StateMachine> RaftNode<S> {
     /// Completes the work that waited for the writes up to `number`, which are now durable.
     pub(super) fn on_persisted(&mut self, number: u64, now: Time) -> PersistedWrites<S> {
         let mut persisted = PersistedWrites { messages: Vec::new(), installed: None };
-        while self.pending_writes.front().is_some_and(|write| write.number <= number) {
-            let done = self.pending_writes.pop_front().expect("the queue is not empty");
+        while let Some(done) = self.pending_writes.pop_front_if(|write| write.number <= number) {
             self.durable_term = self.durable_term.max(done.term);
             if done.has_log_entries || done.ready.is_some() {
                 self.write_latency = now.since(done.since).max(self.write_latency * 7 / 8);
@@ -622,6 +636,9 @@ impl<S: StateMachine> RaftNode<S> {
     fn take_raft_messages(&mut self, messages: Vec<Message>, now: Time) -> Vec<RaftMessage> {
         let mut outgoing = Vec::with_capacity(messages.len());
         for message in messages {
+            // A pre-vote names a term that has not begun, and promises nothing.
+            let is_pre_vote = matches!(message.get_msg_type(), MessageType::MsgRequestPreVote | MessageType::MsgRequestPreVoteResponse);
+            debug_assert!(is_pre_vote || message.term <= self.durable_term, "a message waits until its term is durable");
             let to = NodeId::from_u64(message.to);
             let content = if message.get_msg_type() == MessageType::MsgSnapshot {
                 RaftMessageBody::SnapshotChunk(self.start_snapshot_transfer(to, message, now))

@@ -231,6 +231,8 @@ impl<S: StateMachine> RaftNode<S> {
         max_kept: u64,
         now: Time,
     ) -> (u64, Vec<RaftWrite>) {
+        debug_assert!(snapshot.index > self.snapshot_index(), "a snapshot replaces only an older one");
+        debug_assert!(snapshot.index <= self.applied_index, "a snapshot covers only applied entries");
         let earliest = self.outgoing_snapshots.values().map(|sender| sender.index).min().unwrap_or(snapshot.index);
         let kept_bytes = if earliest < snapshot.index { MAX_KEPT_BYTES_WHILE_SENDING } else { MAX_KEPT_BYTES };
         let kept = kept.max(snapshot.index.saturating_sub(earliest)).min(max_kept);
