@@ -47,3 +47,9 @@ use hivemind_types::{bounded_map, caught_panic};
 pub use hivemind_types::{cluster_state, duration_text, error, injected_bug, keys, printable, rng, size_text, text_file, time};
 #[doc(inline)]
 pub use hivemind_types::{ids, problem, role, settings, view, wire};
+
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::machine::health::replica_panics::assert_no_replica_panicked;
+}

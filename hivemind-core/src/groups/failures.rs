@@ -15,7 +15,7 @@ pub(crate) struct Failures<'a> {
     pub(super) unreadable: Option<&'a str>,
 }
 
-impl Failures<'_> {
+impl<'a> Failures<'a> {
     /// Whether a log is lost or unreadable, or a replica has stopped.
     pub(crate) fn has_failed(self) -> bool {
         self.unreadable.is_some() || self.groups.values().any(|group| group.failure.is_some())
@@ -29,6 +29,13 @@ impl Failures<'_> {
     /// The groups that stopped on this node, although their logs may be intact.
     pub(crate) fn stopped(self) -> BTreeSet<GroupId> {
         self.groups.iter().filter(|(_, group)| group.has_stopped_with_log()).map(|(&id, _)| id).collect()
+    }
+
+    /// The error of a group that a panic has stopped.
+    pub(crate) fn panic(self) -> Option<&'a str> {
+        let mut failures = self.groups.values().filter_map(|group| group.failure.as_ref());
+        let failure = failures.find(|failure| failure.kind == FailureKind::Stopped { has_panicked: true })?;
+        Some(&failure.error)
     }
 
     /// Whether the driver must open the logs again.

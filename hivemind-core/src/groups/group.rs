@@ -41,8 +41,8 @@ pub(super) enum FailureKind {
         /// When a leader last sent a message to the lost copy.
         leader_heard_at: Option<Time>,
     },
-    /// Any other cause, such as a panic. The group continues at the next start of the node.
-    Stopped,
+    /// Any other cause. The group continues at the next start of the node.
+    Stopped { has_panicked: bool },
 }
 
 pub(super) struct Group {
@@ -143,7 +143,7 @@ impl Group {
 
     /// Stops the replica until the next start of the node. A group that has failed before keeps its way to continue.
     pub(super) fn fail(&mut self, error: String) {
-        self.fail_as(self.failure_kind().unwrap_or(FailureKind::Stopped), error);
+        self.fail_as(self.failure_kind().unwrap_or(FailureKind::Stopped { has_panicked: false }), error);
     }
 
     pub(super) fn fail_as(&mut self, kind: FailureKind, error: String) {
@@ -196,7 +196,8 @@ impl Group {
     /// If the data has panicked, only this group stops.
     fn notice_panic(&mut self) {
         if let Some(panic) = self.replica.take_panic() {
-            self.fail(format!("it panicked: {panic}"));
+            let kind = self.failure_kind().unwrap_or(FailureKind::Stopped { has_panicked: true });
+            self.fail_as(kind, format!("it panicked: {panic}"));
         }
     }
 
@@ -270,7 +271,7 @@ impl Group {
     /// Lasting problems on this node, except a lost or failed log. The leader also reports those of the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
         let name = self.title();
-        if let Some(Failure { kind: FailureKind::Stopped, error }) = &self.failure {
+        if let Some(Failure { kind: FailureKind::Stopped { .. }, error }) = &self.failure {
             let advice =
                 "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];
@@ -366,6 +367,15 @@ mod tests {
             }
         };
         assert_ne!(first_id(), first_id());
+    }
+
+    #[test]
+    fn a_panic_of_a_replica_can_be_told_from_another_failure() {
+        let mut groups = Groups::new(vec![Region::group(GroupId(1), "a"), Region::group(GroupId(2), "b")]);
+        groups.handle_failure(GroupId(1), "another cause".into());
+        assert_eq!(groups.failures().panic(), None);
+        groups.groups.get_mut(&GroupId(2)).unwrap().run::<()>(|_| panic!("a broken invariant"));
+        assert!(groups.failures().panic().is_some());
     }
 
     #[test]

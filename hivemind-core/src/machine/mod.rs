@@ -64,7 +64,7 @@ macro_rules! survey_view {
 mod cluster_state_cache;
 mod effect_queue;
 mod frames;
-mod health;
+pub(crate) mod health;
 mod interface;
 mod lifecycle;
 mod recovery;

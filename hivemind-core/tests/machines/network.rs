@@ -541,6 +541,9 @@ impl Network {
         while self.uses_files && self.nodes[name].disk.files.jobs() > 0 {
             self.nodes[name].disk.files.run_job(0);
         }
+        if let Some(machine) = &self.nodes[name].machine {
+            hivemind_core::internal::assert_no_replica_panicked(machine);
+        }
     }
 
     fn check_node_ids(&mut self, event: &Event) {

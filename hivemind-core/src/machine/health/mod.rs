@@ -6,4 +6,5 @@ pub(super) mod leader_heartbeat;
 pub(super) mod problem_monitor;
 mod problems;
 mod region_problems;
+pub(crate) mod replica_panics;
 mod site_problems;

@@ -187,6 +187,7 @@ impl World {
         while let Some(effect) = process.machine.poll_effect() {
             effects.push(effect);
         }
+        hivemind_core::internal::assert_no_replica_panicked(&process.machine);
         self.record_committed_events(slot, &effects)?;
         if let Some(fenced) = fenced {
             let node = &self.nodes[slot.index()];

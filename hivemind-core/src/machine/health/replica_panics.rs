@@ -1,0 +1,16 @@
+//! Makes the assertions of replicas count in tests.
+
+use crate::machine::Machine;
+
+/// Fails a test or a simulation if a replica has panicked. The machine catches such a panic and stops only that group, which would hide
+/// a broken assertion.
+///
+/// # Panics
+/// In that case, unless a bug is injected: a checker must find that.
+pub fn assert_no_replica_panicked(machine: &Machine) {
+    #[cfg(feature = "injected-bugs")]
+    if machine.settings.injected_bug.is_some() {
+        return;
+    }
+    assert_eq!(machine.groups.failures().panic(), None, "a replica has stopped");
+}
