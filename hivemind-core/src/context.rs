@@ -1,7 +1,6 @@
 //! The context that the machine passes to a subsystem with each input, and the outbox for what the
 //! subsystem wants done.
 
-use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -9,43 +8,17 @@ use crate::frame::Channel;
 use crate::ids::{BootNonce, NodeId, PublicKey};
 use crate::keys::Keys;
 use crate::links::Link;
-use crate::message::Message;
+use crate::node_message::NodeMessage;
 use crate::problem::Finding;
+pub use crate::released::outbox::{Outbox, OutgoingMessage};
 use crate::rng::Rng;
 use crate::settings::Settings;
 use crate::storage::Write;
 use crate::time::Now;
 use crate::timers::{Timer, Timers};
+pub use crate::transmit::Recipient;
+use crate::transmit::{Transmit, Transmits};
 use crate::wire::certificate_authority::CertificateBytes;
-
-/// The recipient of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Recipient {
-    /// A member, by id.
-    Node(NodeId),
-    /// The connected peer with this key. It need not be a member.
-    Key(PublicKey),
-    /// Any node of the cluster that listens there: a seed.
-    Address(SocketAddr),
-    /// The peer with this key at this address. It need not be a member.
-    Peer {
-        /// The key that the peer must prove.
-        key: PublicKey,
-        /// The address at which it listens.
-        address: SocketAddr,
-    },
-}
-
-/// A message to send.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OutgoingMessage {
-    /// The node that gets it.
-    pub to: Recipient,
-    /// Datagram or stream.
-    pub channel: Channel,
-    /// The message without its header.
-    pub message: Message,
-}
 
 /// Something that an operator may need to know. The driver logs and counts it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,17 +117,6 @@ pub enum DropReason {
     Invalid(&'static str),
 }
 
-/// What the subsystems want done.
-#[derive(Debug, Default)]
-pub struct Outbox {
-    /// Messages to send, in order.
-    pub sends: VecDeque<OutgoingMessage>,
-    /// Writes that nothing waits for, in order.
-    pub writes: Vec<Write>,
-    /// Reports for the operator.
-    pub reports: VecDeque<Report>,
-}
-
 /// What a subsystem may use while it handles an input.
 pub struct Context<'a> {
     /// The time on both clocks.
@@ -177,13 +139,17 @@ pub struct Context<'a> {
 
 impl Context<'_> {
     /// Sends a message to a member.
-    pub fn send(&mut self, to: NodeId, channel: Channel, message: Message) {
-        self.send_to(Recipient::Node(to), channel, message);
+    pub(crate) fn transmit(&mut self, to: NodeId, channel: Channel, message: NodeMessage) {
+        self.transmit_to(Recipient::Node(to), channel, message);
     }
 
     /// Sends a message to any recipient.
-    pub fn send_to(&mut self, to: Recipient, channel: Channel, message: Message) {
-        self.out.sends.push_back(OutgoingMessage { to, channel, message });
+    pub(crate) fn transmit_to(&mut self, to: Recipient, channel: Channel, message: NodeMessage) {
+        let transmit = Transmit { to, channel, message };
+        match &mut self.timers.transmits {
+            Transmits::Queued(queue) => queue.push_back(transmit),
+            Transmits::InOutbox => self.out.push(transmit),
+        }
     }
 
     /// Sets a timer that fires after `delay`.

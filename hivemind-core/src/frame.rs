@@ -1,11 +1,12 @@
 //! Frames: a version byte, a header with information about the sender, and a message.
 
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::WireError;
 use crate::ids::{BootNonce, ClusterId, Digest256, Epoch, Index, NodeId, Position};
-use crate::message::Message;
+pub use crate::released::message::Frame;
 use crate::wire::codec;
 
 /// The protocol version of this build.
@@ -83,43 +84,31 @@ impl Header {
     }
 }
 
-/// A decoded frame.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Frame {
-    /// Information about the sender.
-    pub header: Header,
-    /// The content of the frame.
-    pub message: Message,
+pub(crate) fn encode(header: &Header, message: &impl Serialize) -> Bytes {
+    let mut bytes = Vec::with_capacity(TYPICAL_FRAME_SIZE);
+    bytes.push(VERSION);
+    codec::encode_into(header, &mut bytes);
+    codec::encode_into(message, &mut bytes);
+    bytes.into()
 }
 
-impl Frame {
-    /// Encodes the frame.
-    pub fn encode(&self) -> Bytes {
-        let mut bytes = Vec::with_capacity(TYPICAL_FRAME_SIZE);
-        bytes.push(VERSION);
-        codec::encode_into(&self.header, &mut bytes);
-        codec::encode_into(&self.message, &mut bytes);
-        bytes.into()
+/// Decodes a frame that was received over `channel`.
+///
+/// # Errors
+/// [`WireError`] if the frame is invalid. The sender is at fault.
+pub(crate) fn decode<M: DeserializeOwned>(bytes: &[u8], channel: Channel) -> Result<(Header, M), WireError> {
+    let limit = match channel {
+        Channel::Datagram => DATAGRAM_LIMIT,
+        Channel::Ordered | Channel::Bulk => STREAM_LIMIT,
+    };
+    if bytes.len() > limit {
+        return Err(WireError::TooLarge { length: bytes.len(), limit });
     }
-
-    /// Decodes a frame that was received over `channel`.
-    ///
-    /// # Errors
-    /// [`WireError`] if the frame is invalid. The sender is at fault.
-    pub fn decode(bytes: &[u8], channel: Channel) -> Result<Frame, WireError> {
-        let limit = match channel {
-            Channel::Datagram => DATAGRAM_LIMIT,
-            Channel::Ordered | Channel::Bulk => STREAM_LIMIT,
-        };
-        if bytes.len() > limit {
-            return Err(WireError::TooLarge { length: bytes.len(), limit });
-        }
-        let (&version, body) = bytes.split_first().ok_or(WireError::Empty)?;
-        if version != VERSION {
-            return Err(WireError::Version { found: version, supported: VERSION });
-        }
-        let (header, read) = codec::decode_prefix::<Header, STREAM_LIMIT>(body)?;
-        let message = codec::decode::<Message, STREAM_LIMIT>(&body[read..])?;
-        Ok(Frame { header, message })
+    let (&version, body) = bytes.split_first().ok_or(WireError::Empty)?;
+    if version != VERSION {
+        return Err(WireError::Version { found: version, supported: VERSION });
     }
+    let (header, read) = codec::decode_prefix::<Header, STREAM_LIMIT>(body)?;
+    let message = codec::decode::<M, STREAM_LIMIT>(&body[read..])?;
+    Ok((header, message))
 }

@@ -2,9 +2,13 @@
 
 mod admission;
 mod batch_verification;
+mod control_outcome;
 mod copies;
+mod node_message;
 mod own_membership;
+mod released;
 mod sites;
+mod transmit;
 
 // Modules that contain nothing for programs that embed a node are hidden.
 #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! The messages between nodes, with one enum for each subsystem.
+//! The messages between nodes, with one enum for each subsystem. These enums cannot grow: a new message is a `NodeMessage`.
 
 use std::sync::Arc;
 
@@ -7,43 +7,17 @@ pub use hivemind_records::replicated_data::GroupOutcome;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::ClusterState;
-use crate::ids::{BootNonce, Digest256, GroupId, Index, NeighborhoodId, NodeId, Position, ProposalId};
+use crate::ids::{BootNonce, Digest256, Index, NeighborhoodId, NodeId, Position, ProposalId};
 use crate::problem::{MemberProblem, Problem};
+pub use crate::released::message::{ControlMessage, Message};
 use crate::wire::access::PresentedSecret;
-use crate::wire::command::{Command, Outcome, Proposal, Refusal};
-use crate::wire::control_operation::ControlOperation;
+use crate::wire::command::{Proposal, Refusal};
 use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::{CompactConfigVersion, ConfigVersion, HeldConfig, LeafHashes, LeafSelection};
 use crate::wire::member_info::{MemberInfo, PeerHint, SignedJoin};
 use crate::wire::recovery::SignedRecovery;
 use crate::wire::run::{RunId, SignedRun};
 use crate::wire::run_order::{RunQuestion, RunResponse, SignedReport, SignedStep};
-
-/// The content of a frame.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Message {
-    /// Joining the cluster, or returning to it after a restart.
-    Admission(AdmissionMessage),
-    /// Failure detection and failure reports.
-    Membership(MembershipMessage),
-    /// The control plane's Raft group, with its proposals and reads.
-    Control(ControlMessage),
-    /// Distribution of the event log.
-    Events(EventsMessage),
-    /// Distribution of the hosts' configs.
-    Configs(ConfigsMessage),
-    /// Lasting problems of the members.
-    Problems(ProblemsMessage),
-    /// Any other Raft group.
-    Group {
-        /// The group.
-        group: GroupId,
-        /// The message. Only the group's state machine knows the content of commands and results.
-        message: GroupMessage<GroupRequest, GroupOutcome>,
-    },
-    /// Commands to hosts, and their results.
-    Runs(RunsMessage),
-}
 
 /// Commands to hosts, and their results.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -273,9 +247,6 @@ pub struct FailureReport {
     pub suspected: Vec<NodeId>,
 }
 
-/// Messages of the control plane's Raft group.
-pub type ControlMessage = GroupMessage<Command, Outcome>;
-
 /// Messages of a Raft group. `C` is what nodes propose, and `O` is the outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GroupMessage<C, O> {
@@ -332,11 +303,6 @@ pub enum GroupMessage<C, O> {
 }
 
 impl<C, O> GroupMessage<C, O> {
-    /// Converts the command of a forwarded proposal.
-    pub(crate) fn map_command<D>(self, convert: impl FnOnce(C) -> D) -> GroupMessage<D, O> {
-        self.map(convert, |outcome| outcome)
-    }
-
     /// Converts the command or the outcome.
     pub(crate) fn map<D, P>(self, convert: impl FnOnce(C) -> D, convert_outcome: impl FnOnce(O) -> P) -> GroupMessage<D, P> {
         match self {
@@ -351,14 +317,6 @@ impl<C, O> GroupMessage<C, O> {
             Self::Query { id, query, is_linearizable } => GroupMessage::Query { id, query, is_linearizable },
             Self::Answer { id, answer } => GroupMessage::Answer { id, answer },
         }
-    }
-}
-
-impl Message {
-    /// A message of the control plane, as it is sent.
-    pub(crate) fn control(message: GroupMessage<ControlOperation, Outcome>) -> Message {
-        let encode = |operation| Command::try_from(operation).expect("the operation was decoded, or checked when it was proposed");
-        Message::Control(message.map_command(encode))
     }
 }
 

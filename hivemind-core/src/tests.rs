@@ -6,20 +6,23 @@ use hivemind_types::testing::{Format, Sampler};
 
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::control::{ReplicatedState, SNAPSHOT_VERSION};
+use crate::control_outcome::ControlOutcome;
 use crate::fixture::member;
-use crate::frame::{self, Frame, Header};
+use crate::frame::{self, Header};
 use crate::ids::{ClusterId, Epoch, NodeId};
 use crate::keys::Purpose;
-use crate::message::{ClusterSnapshot, GroupOutcome, Message};
+use crate::message::{ClusterSnapshot, GroupOutcome};
+use crate::node_message::{NodeFrame, NodeMessage};
 use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use crate::storage;
 use crate::wire::codec;
-use crate::wire::command::{Command, Outcome, Proposal};
+use crate::wire::command::Proposal;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, Event, LogEvent};
 use crate::wire::host_config::{HeldConfig, HostConfig};
 use crate::wire::run::RunRequest;
 
-fn cluster_state() -> Vec<u8> {
+pub(crate) fn cluster_state() -> Vec<u8> {
     let epoch = Epoch { generation: 1, number: 1, tag: 9 };
     codec::encode(&ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, true, 0)))
 }
@@ -32,12 +35,12 @@ fn first_sample<T: serde::de::DeserializeOwned>() -> T {
 fn the_encoding_of_frames_is_as_released() {
     Format::with_cluster_state("frames", frame::VERSION, &cluster_state())
         .with::<Header>("Header")
-        .with::<Message>("Message")
+        .with::<NodeMessage>("Message")
         .with::<GroupOutcome>("GroupOutcome")
         .with::<ClusterSnapshot>("ClusterSnapshot")
         .with::<RegionQuery>("RegionQuery")
         .with::<RegionAnswer>("RegionAnswer")
-        .with_bytes("frame", Frame { header: first_sample(), message: first_sample() }.encode())
+        .with_bytes("frame", NodeFrame { header: first_sample(), message: first_sample() }.encode())
         .assert_unchanged();
 }
 
@@ -45,8 +48,8 @@ fn the_encoding_of_frames_is_as_released() {
 #[test]
 fn the_encoding_of_log_entries_is_as_released() {
     Format::with_cluster_state("log-entries", frame::VERSION, &cluster_state())
-        .with::<Proposal>("Proposal")
-        .with::<Outcome>("Outcome")
+        .with::<Proposal<ControlOperation>>("Proposal")
+        .with::<ControlOutcome>("Outcome")
         .with::<Event>("Event")
         .with::<Proposal<bytes::Bytes>>("GroupProposal")
         .with::<RegionCommand>("RegionCommand")
@@ -113,7 +116,7 @@ fn the_comparison_of_encodings_finds_each_kind_of_change() {
 #[test]
 fn every_required_feature_is_known() {
     let known = crate::wire::feature::KNOWN.map(|(name, _)| name);
-    for (name, command) in Sampler::new(&[]).samples::<Command>() {
+    for (name, command) in Sampler::new(&[]).samples::<ControlOperation>() {
         assert!(command.required_feature().is_none_or(|feature| known.contains(&feature)), "{name} needs an unknown feature");
     }
 }

@@ -4,12 +4,13 @@
 //! it was read. A late node has not yet read what other nodes sent in the meantime. Their silence therefore proves
 //! nothing, and the node neither counts nor reports it (Lifeguard, arXiv 1707.00788).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::ids::{GroupId, NodeId};
 use crate::links::Links;
 use crate::time::Time;
+use crate::transmit::Transmits;
 
 /// A delay of this length makes the node late. A suspect answers a ping, or is pinged again, in about the same time.
 const TOLERATED_DELAY: Duration = Duration::from_millis(250);
@@ -121,9 +122,16 @@ pub struct Timers {
     late: Option<Time>,
     /// The delays of the network, as `late` is the delay of this node.
     pub(crate) links: Links,
+    /// This is here because no other part of a [`Context`](crate::context::Context) can get a field.
+    pub(crate) transmits: Transmits,
 }
 
 impl Timers {
+    /// For a machine, or for one of its tasks.
+    pub(crate) fn with_transmit_queue() -> Self {
+        Timers { transmits: Transmits::Queued(VecDeque::new()), ..Timers::default() }
+    }
+
     /// Sets a timer. If the same timer is set twice, it fires twice.
     pub fn set(&mut self, at: Time, timer: Timer) {
         self.entries.insert((at, self.next), timer);

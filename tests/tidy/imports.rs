@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::released_modules::without_released_exports;
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
@@ -93,7 +94,7 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         .collect();
     let mut imports: BTreeMap<Vec<String>, BTreeMap<Vec<String>, &File>> = BTreeMap::new();
     for (file, own) in &modules {
-        for path in imported_paths(&rust_source::production_code(file), own) {
+        for path in imported_paths(&without_released_exports(file), own) {
             let common = own.iter().zip(&path).take_while(|(own, other)| own == other).count();
             let (Some(from), Some(to)) = (own.get(..=common), path.get(..=common)) else { continue };
             if modules.iter().any(|(_, module)| module.starts_with(to)) {
@@ -128,7 +129,8 @@ fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
         let foreign = imported_modules(&rust_source::production_code(file)).into_iter().filter(is_foreign);
         foreign.map(|name| file.finding(None, format!("imports {name}; only `machine` may import it"))).collect::<Vec<_>>()
     };
-    let may_import_all = |file: &&File| file.path.starts_with("hivemind-core/src/machine/") || file.path == "hivemind-core/src/lib.rs";
+    // `released` is above the machine: it converts for all modules, and none imports it.
+    let may_import_all = |file: &&File| ["machine/", "released/", "lib.rs"].iter().any(|top| file.path[CORE.len()..].starts_with(top));
     rust_files_in(files, CORE).filter(|file| !may_import_all(file)).flat_map(check).collect()
 }
 

@@ -8,6 +8,7 @@ mod forbidden_code;
 mod imports;
 mod log_messages;
 mod public_names;
+mod released_modules;
 mod released_shapes;
 mod rust_source;
 mod supervised_tasks;

@@ -18,7 +18,8 @@ use crate::context::{Context, Recipient, Report};
 use crate::frame::Channel;
 use crate::ids::{Digest256, PublicKey};
 use crate::keys;
-use crate::message::{AdmissionMessage, ClusterSnapshot, Message};
+use crate::message::{AdmissionMessage, ClusterSnapshot};
+use crate::node_message::NodeMessage;
 use crate::own_membership::{OwnMembership, Phase};
 use crate::storage::RecoveredVoter;
 use crate::time::Time;
@@ -190,13 +191,13 @@ impl ClaimVerifier {
         self.asked_at = Some(ctx.now.time);
         let (Some(cluster_state), Some(position)) = (own.cluster_state, own.position) else { return };
         let node = ctx.node;
-        let message = Message::Admission(AdmissionMessage::Resume { position });
+        let message = NodeMessage::Admission(AdmissionMessage::Resume { position });
         for voter in cluster_state.voters().filter(|voter| *voter != node) {
-            ctx.send(voter, Channel::Ordered, message.clone());
+            ctx.transmit(voter, Channel::Ordered, message.clone());
         }
         let seeds: Vec<SocketAddr> = self.seeds.iter().flatten().copied().filter(|seed| !own.profile.addresses.contains(seed)).collect();
         for seed in ctx.rng.sample(&seeds, REQUIRED_MEMBERS) {
-            ctx.send_to(Recipient::Address(seed), Channel::Ordered, message.clone());
+            ctx.transmit_to(Recipient::Address(seed), Channel::Ordered, message.clone());
         }
     }
 }

@@ -11,16 +11,17 @@ use super::{Admission, Output};
 use crate::batch_verification::is_signed;
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Recipient};
+use crate::control_outcome::ControlRefusal;
 use crate::frame::{Channel, Header};
 use crate::ids::{NodeId, PublicKey};
 use crate::keys::Purpose;
-use crate::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, Message, ResumeResponse};
+use crate::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, ResumeResponse};
+use crate::node_message::NodeMessage;
 use crate::own_membership::{OwnMembership, Phase};
 use crate::storage::RecoveredVoter;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::codec;
-use crate::wire::command::Refusal;
 use crate::wire::member_info::{JoinRequest, MemberInfo, SignedJoin};
 
 /// Each request goes to this many seeds, and to as many known members.
@@ -167,7 +168,7 @@ impl Admission {
                 self.send_to_seeds_and_members(&request, own, ctx);
             }
             Phase::Resuming => self.request_resume(own, ctx),
-            Phase::Resyncing => self.send_to_seeds_and_members(&Message::Events(EventsMessage::ResyncRequest), own, ctx),
+            Phase::Resyncing => self.send_to_seeds_and_members(&NodeMessage::Events(EventsMessage::ResyncRequest), own, ctx),
             Phase::Starting | Phase::Member | Phase::Stopped => return,
         }
         let jitter = ctx.rng.duration_below(interval / 2);
@@ -177,7 +178,7 @@ impl Admission {
     /// Asks whether this node is still a member. The frame also shows its current address.
     pub(crate) fn request_resume(&self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         if let Some(position) = own.position {
-            self.send_to_seeds_and_members(&Message::Admission(AdmissionMessage::Resume { position }), own, ctx);
+            self.send_to_seeds_and_members(&NodeMessage::Admission(AdmissionMessage::Resume { position }), own, ctx);
         }
     }
 
@@ -198,10 +199,10 @@ impl Admission {
     /// Requests a snapshot for a node that continues to work meanwhile, such as a voter.
     pub(crate) fn request_snapshot_as_member(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.client.attempt.member_needs_snapshot = true;
-        self.send_to_seeds_and_members(&Message::Events(EventsMessage::ResyncRequest), own, ctx);
+        self.send_to_seeds_and_members(&NodeMessage::Events(EventsMessage::ResyncRequest), own, ctx);
     }
 
-    fn join_request(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> Message {
+    fn join_request(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> NodeMessage {
         let nonce = *self.client.attempt.nonce.get_or_insert_with(|| ctx.rng.next());
         let request = JoinRequest {
             nonce,
@@ -214,14 +215,14 @@ impl Admission {
             previous: self.client.attempt.previous,
         };
         let signature = ctx.keys.sign(&Purpose::Join.digest(&codec::encode(&request)));
-        Message::Admission(AdmissionMessage::Join(Box::new(SignedJoin { request, signature })))
+        NodeMessage::Admission(AdmissionMessage::Join(Box::new(SignedJoin { request, signature })))
     }
 
     fn other_seeds<'a>(&'a self, own: &'a OwnMembership<'a>) -> impl Iterator<Item = SocketAddr> + 'a {
         self.client.seeds.iter().copied().filter(|seed| !own.profile.addresses.contains(seed))
     }
 
-    fn send_to_seeds_and_members(&self, message: &Message, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+    fn send_to_seeds_and_members(&self, message: &NodeMessage, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         let seeds: Vec<SocketAddr> = self.other_seeds(own).collect();
         // The seeds of a large cluster could not accept a connection from each member that starts.
         let is_large = own.cluster_state.is_some_and(|state| state.turns_at_voters() > 1);
@@ -235,13 +236,13 @@ impl Admission {
             members.filter(|member| member.key != own_key && can_connect(member)).map(|member| member.node).collect();
         let members = ctx.rng.sample(&members, RECIPIENTS);
         if let Some(RecoveredVoter { key, address: Some(address) }) = self.client.claims.recovered_by {
-            ctx.send_to(Recipient::Peer { key, address }, Channel::Ordered, message.clone());
+            ctx.transmit_to(Recipient::Peer { key, address }, Channel::Ordered, message.clone());
         }
         for seed in seeds {
-            ctx.send_to(Recipient::Address(seed), Channel::Ordered, message.clone());
+            ctx.transmit_to(Recipient::Address(seed), Channel::Ordered, message.clone());
         }
         for node in members {
-            ctx.send(node, Channel::Ordered, message.clone());
+            ctx.transmit(node, Channel::Ordered, message.clone());
         }
     }
 
@@ -250,13 +251,13 @@ impl Admission {
         &mut self,
         peer: PublicKey,
         header: &Header,
-        answer: Message,
+        answer: NodeMessage,
         own: &OwnMembership<'_>,
         ctx: &mut Context<'_>,
     ) -> Option<Output> {
         let response = match answer {
-            Message::Admission(response) => response,
-            Message::Events(EventsMessage::Snapshot(snapshot)) => return self.on_snapshot(peer, snapshot, own, ctx),
+            NodeMessage::Admission(response) => response,
+            NodeMessage::Events(EventsMessage::Snapshot(snapshot)) => return self.on_snapshot(peer, snapshot, own, ctx),
             _ => {
                 return None;
             }
@@ -266,7 +267,7 @@ impl Admission {
                 self.on_join_granted(peer, node, snapshot, own, ctx)
             }
             AdmissionMessage::Refused { nonce, refusal } if self.is_current_join(nonce, own) => {
-                self.on_join_refused(peer, refusal, own, ctx)
+                self.on_join_refused(peer, refusal.into(), own, ctx)
             }
             AdmissionMessage::GrantExpired { nonce } if self.is_current_join(nonce, own) => {
                 self.client.attempt.grant_expired |=
@@ -341,13 +342,19 @@ impl Admission {
     }
 
     /// Accepts a refusal if a known voter or enough other members refuse the join.
-    fn on_join_refused(&mut self, peer: PublicKey, refusal: Refusal, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> Option<Output> {
+    fn on_join_refused(
+        &mut self,
+        peer: PublicKey,
+        refusal: ControlRefusal,
+        own: &OwnMembership<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Option<Output> {
         // The key still has a membership that this node does not know of. Ask again, and name it.
-        if let Refusal::StillMember { node } = refusal {
+        if let ControlRefusal::StillMember { node } = refusal {
             // If the request already named it, the timer repeats the request.
             if self.client.attempt.previous.replace(node) != Some(node) {
                 let request = self.join_request(own, ctx);
-                ctx.send_to(Recipient::Key(peer), Channel::Ordered, request);
+                ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, request);
             }
             return None;
         }
@@ -367,11 +374,11 @@ impl Admission {
         }
         let request = match own.phase {
             Phase::Joining => self.join_request(own, ctx),
-            _ => Message::Events(EventsMessage::ResyncRequest),
+            _ => NodeMessage::Events(EventsMessage::ResyncRequest),
         };
         let chosen = ctx.rng.sample(voters, RECIPIENTS);
         for (key, address) in chosen.iter().filter_map(|voter| Some((voter.key, *voter.addresses.first()?))) {
-            ctx.send_to(Recipient::Peer { key, address }, Channel::Ordered, request.clone());
+            ctx.transmit_to(Recipient::Peer { key, address }, Channel::Ordered, request.clone());
         }
     }
 

@@ -25,11 +25,11 @@ pub(crate) use self::server::notify_copy;
 use self::settings_update::SettingsUpdate;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{Index, NodeId, PublicKey};
 use crate::message::{ClusterSnapshot, EventBatch};
 use crate::own_membership::{NodeProfile, OwnMembership, Phase};
 use crate::time::Time;
-use crate::wire::command::Refusal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Checkpoint;
 use crate::wire::member_info::MemberInfo;
@@ -55,7 +55,7 @@ pub(crate) enum Output {
     /// The membership has ended for another reason. The node joins again.
     Rejoin,
     /// The cluster refuses the join. The node stops.
-    Refused(Refusal),
+    Refused(ControlRefusal),
     /// Another process keeps this id. The node stops.
     DuplicateId { node: NodeId },
 }
@@ -161,7 +161,7 @@ impl Admission {
     }
 
     /// The cluster has refused an operation that this node proposed for itself.
-    pub(crate) fn on_announcement_refused(&mut self, refusal: Refusal, now: Time) {
+    pub(crate) fn on_announcement_refused(&mut self, refusal: ControlRefusal, now: Time) {
         self.settings_update.on_refused(refusal, now);
     }
 

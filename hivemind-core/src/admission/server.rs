@@ -9,15 +9,16 @@ use super::snapshot_transfer::SnapshotSender;
 use super::{Admission, EventSource};
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Recipient};
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::frame::Channel;
 use crate::ids::{BootNonce, Epoch, Index, NodeId, Position, PublicKey};
 use crate::keys::Purpose;
-use crate::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, MembershipMessage, Message, ResumeResponse};
+use crate::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, MembershipMessage, ResumeResponse};
+use crate::node_message::NodeMessage;
 use crate::own_membership::{OwnMembership, Phase};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::codec;
-use crate::wire::command::{Outcome, Refusal};
 use crate::wire::member_info::SignedJoin;
 use crate::wire::recovery::SignedRecovery;
 
@@ -106,13 +107,13 @@ impl Admission {
         &mut self,
         peer: PublicKey,
         nonce: u64,
-        outcome: Outcome,
+        outcome: ControlOutcome,
         log: Option<&mut impl EventSource>,
         ctx: &mut Context<'_>,
     ) {
         let node = self.server.joins.extract_if(.., |join| join.peer == peer).next().and_then(|join| join.node);
         match outcome {
-            Outcome::Committed { position } => {
+            ControlOutcome::Committed { position } => {
                 let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
                 self.server.joins.push(PendingJoin { peer, nonce, node, grant: Some(Grant { index: position.index, deadline }) });
                 // New requests of the joiner are ignored while its grant is pending, so the grant must expire.
@@ -121,10 +122,11 @@ impl Admission {
                     self.answer_granted_joins(log, ctx);
                 }
             }
-            Outcome::OutcomeUnknown | Outcome::Refused(Refusal::Degraded | Refusal::Busy | Refusal::StillVoter { .. }) => {
+            ControlOutcome::OutcomeUnknown
+            | ControlOutcome::Refused(ControlRefusal::Degraded | ControlRefusal::Busy | ControlRefusal::StillVoter { .. }) => {
                 postpone_join(peer, nonce, ctx);
             }
-            Outcome::Refused(refusal) => send(peer, AdmissionMessage::Refused { nonce, refusal }, ctx),
+            ControlOutcome::Refused(refusal) => send(peer, AdmissionMessage::Refused { nonce, refusal: refusal.into() }, ctx),
         }
     }
 
@@ -164,7 +166,7 @@ impl Admission {
         }
         match node.and_then(|node| Some((node, snapshot_for(node, log, ctx)?))) {
             Some((node, snapshot)) => {
-                let granted = |snapshot| Message::Admission(AdmissionMessage::Granted { nonce, node, snapshot });
+                let granted = |snapshot| NodeMessage::Admission(AdmissionMessage::Granted { nonce, node, snapshot });
                 self.server.snapshots.send(join.peer, Channel::Ordered, snapshot, granted, ctx);
             }
             None => redirect_to_voters(join.peer, log.cluster_state(), ctx),
@@ -194,7 +196,7 @@ impl Admission {
         let size = |snapshot: &ClusterSnapshot| snapshot.cluster_state.members().len() * MEMBER_SIZE;
         match snapshot.filter(|snapshot| log.use_rate_limit(from, size(snapshot), ctx)) {
             Some(snapshot) => {
-                let message = |snapshot| Message::Events(EventsMessage::Snapshot(snapshot));
+                let message = |snapshot| NodeMessage::Events(EventsMessage::Snapshot(snapshot));
                 self.server.snapshots.send(peer, Channel::Bulk, snapshot, message, ctx);
             }
             None => redirect_to_voters(peer, log.cluster_state(), ctx),
@@ -217,7 +219,7 @@ impl Admission {
         let next = self.server.snapshots.chunk(position, offset as usize);
         let chunk = next.or_else(|| snapshot_for(node, log, ctx).map(|snapshot| self.server.snapshots.first_chunk(&snapshot)));
         if let Some(chunk) = chunk {
-            ctx.send_to(Recipient::Key(peer), Channel::Bulk, chunk);
+            ctx.transmit_to(Recipient::Key(peer), Channel::Bulk, chunk);
         }
         Ok(())
     }
@@ -237,7 +239,7 @@ impl Admission {
         }
         // The events that ended its membership, so that an evicted node does not join again by itself.
         if let Some(batch) = log.events_for_former_member(last, ctx) {
-            ctx.send_to(Recipient::Key(peer), Channel::Ordered, Message::Events(EventsMessage::Push(batch)));
+            ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, NodeMessage::Events(EventsMessage::Push(batch)));
         }
         send(peer, AdmissionMessage::ResumeResponse { node: from, answer: ResumeResponse::NotAMember }, ctx);
     }
@@ -277,7 +279,7 @@ impl Admission {
     /// Sends an empty answer, whose header shows the generation of this node.
     fn show_generation(&mut self, peer: PublicKey, ctx: &mut Context<'_>) {
         if self.may_notify(peer, ctx.now.time) {
-            ctx.send_to(Recipient::Key(peer), Channel::Datagram, Message::Membership(MembershipMessage::Pong { token: 0 }));
+            ctx.transmit_to(Recipient::Key(peer), Channel::Datagram, NodeMessage::Membership(MembershipMessage::Pong { token: 0 }));
         }
     }
 
@@ -291,15 +293,15 @@ impl Admission {
             return;
         }
         self.server.announced = Some((epoch, ctx.now.time));
-        let notice = Message::Admission(AdmissionMessage::NewGeneration(Box::new(signed.clone())));
+        let notice = NodeMessage::Admission(AdmissionMessage::NewGeneration(Box::new(signed.clone())));
         let is_lost = |key: &PublicKey| state.members().values().all(|member| member.key != *key);
         for &(key, address) in signed.recovery.lost_voters.iter().filter(|(key, _)| is_lost(key)) {
-            ctx.send_to(Recipient::Peer { key, address }, Channel::Ordered, notice.clone());
+            ctx.transmit_to(Recipient::Peer { key, address }, Channel::Ordered, notice.clone());
         }
         // The generation began with all other members as restarting.
         let absent: Vec<NodeId> = state.restarting().keys().copied().filter(|node| *node != ctx.node).collect();
         for node in ctx.rng.sample(&absent, MAX_INFORMED) {
-            ctx.send(node, Channel::Ordered, notice.clone());
+            ctx.transmit(node, Channel::Ordered, notice.clone());
         }
     }
 
@@ -330,7 +332,7 @@ fn redirect_to_voters(peer: PublicKey, cluster_state: &ClusterState, ctx: &mut C
 }
 
 fn send(peer: PublicKey, message: AdmissionMessage, ctx: &mut Context<'_>) {
-    ctx.send_to(Recipient::Key(peer), Channel::Ordered, Message::Admission(message));
+    ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, NodeMessage::Admission(message));
 }
 
 /// The snapshot from which `node` can start. `None` if this node does not know enough.

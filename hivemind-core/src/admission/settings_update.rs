@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::context::Context;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::SectionKind;
 use crate::own_membership::{NodeProfile, OwnMembership, declared_features};
 use crate::time::Time;
-use crate::wire::command::Refusal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::SITES;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
@@ -72,17 +72,17 @@ impl SettingsUpdate {
     }
 
     /// The cluster refused a proposal of this node.
-    pub(super) fn on_refused(&mut self, refusal: Refusal, now: Time) {
+    pub(super) fn on_refused(&mut self, refusal: ControlRefusal, now: Time) {
         match refusal {
-            Refusal::RoleNotAdmitted { role } | Refusal::KindNotAdmitted { role, .. } => {
+            ControlRefusal::RoleNotAdmitted { role } | ControlRefusal::KindNotAdmitted { role, .. } => {
                 self.refused_roles.insert(role);
             }
-            Refusal::VoterNotAdmitted | Refusal::LastVoter { .. } => self.is_vote_refused = true,
-            other => {
-                let Some(site) = other.fixed_site() else { return };
+            ControlRefusal::VoterNotAdmitted | ControlRefusal::LastVoter { .. } => self.is_vote_refused = true,
+            ControlRefusal::SiteIsFixed { site } => {
                 self.fixed_site = Some(site);
                 self.is_site_refused = true;
             }
+            _ => return,
         }
         self.refused_at = Some(now);
         self.next_at = now;

@@ -11,7 +11,8 @@ use crate::bounded_map::BoundedMap;
 use crate::context::{Context, DropReason, Recipient};
 use crate::frame::Channel;
 use crate::ids::{Position, PublicKey};
-use crate::message::{AdmissionMessage, ClusterSnapshot, Message};
+use crate::message::{AdmissionMessage, ClusterSnapshot};
+use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::codec;
 
@@ -44,7 +45,7 @@ impl SnapshotSender {
         peer: PublicKey,
         channel: Channel,
         snapshot: ClusterSnapshot,
-        message: impl FnOnce(Box<ClusterSnapshot>) -> Message,
+        message: impl FnOnce(Box<ClusterSnapshot>) -> NodeMessage,
         ctx: &mut Context<'_>,
     ) {
         // The requests that a peer has repeated during a slow handshake arrive together.
@@ -54,11 +55,11 @@ impl SnapshotSender {
         self.sent_at.insert(peer, ctx.now.time);
         let is_small = snapshot.cluster_state.members().len() <= MAX_MEMBERS_PER_FRAME;
         let message = if is_small { message(Box::new(snapshot)) } else { self.first_chunk(&snapshot) };
-        ctx.send_to(Recipient::Key(peer), channel, message);
+        ctx.transmit_to(Recipient::Key(peer), channel, message);
     }
 
     /// Starts to send a snapshot in chunks.
-    pub(super) fn first_chunk(&mut self, snapshot: &ClusterSnapshot) -> Message {
+    pub(super) fn first_chunk(&mut self, snapshot: &ClusterSnapshot) -> NodeMessage {
         let position = snapshot.cluster_state.position();
         self.chunk(position, 0).unwrap_or_else(|| {
             self.add(position, codec::encode(snapshot).into());
@@ -74,12 +75,12 @@ impl SnapshotSender {
     }
 
     /// The chunk of a snapshot at `offset`. `None` if this node does not have it.
-    pub(super) fn chunk(&self, position: Position, offset: usize) -> Option<Message> {
+    pub(super) fn chunk(&self, position: Position, offset: usize) -> Option<NodeMessage> {
         let (_, bytes) = self.encoded.iter().find(|(known, _)| *known == position)?;
         let end = offset.saturating_add(CHUNK).min(bytes.len());
         let chunk = (offset < end).then(|| bytes.slice(offset..end))?;
         let chunk = AdmissionMessage::SnapshotChunk { position, total: bytes.len() as u32, offset: offset as u32, bytes: chunk };
-        Some(Message::Admission(chunk))
+        Some(NodeMessage::Admission(chunk))
     }
 }
 
@@ -157,8 +158,8 @@ impl SnapshotReceiver {
     fn request_next_chunk(&self, ctx: &mut Context<'_>) -> bool {
         let Some(incoming) = &self.incoming else { return false };
         let (position, offset) = (incoming.position, incoming.bytes.len() as u32);
-        let request = Message::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset });
-        ctx.send_to(Recipient::Key(incoming.from), Channel::Ordered, request);
+        let request = NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset });
+        ctx.transmit_to(Recipient::Key(incoming.from), Channel::Ordered, request);
         true
     }
 
@@ -213,7 +214,7 @@ mod tests {
         sender.add(position, snapshot.clone().into());
         let mut incoming = IncomingSnapshot { from: FIRST, position, total: snapshot.len(), bytes: Vec::new(), starts: 1 };
         assert!(!incoming.append(position, snapshot.len(), 7, &[1]), "not the first chunk");
-        while let Some(Message::Admission(AdmissionMessage::SnapshotChunk { position, total, offset, bytes })) =
+        while let Some(NodeMessage::Admission(AdmissionMessage::SnapshotChunk { position, total, offset, bytes })) =
             sender.chunk(position, incoming.bytes.len())
         {
             assert!(!incoming.append(position, total as usize + 1, offset as usize, &bytes), "another snapshot");

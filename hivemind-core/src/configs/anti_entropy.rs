@@ -12,7 +12,8 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId};
 use crate::injected_bug::InjectedBug;
-use crate::message::{ConfigsMessage, Message};
+use crate::message::ConfigsMessage;
+use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::host_config::{CompactConfigVersion, LeafHashes, LeafSelection};
@@ -148,7 +149,7 @@ impl Configs {
     fn ping_unresponsive_peers(&mut self, count: usize, ctx: &mut Context<'_>) {
         let unresponsive = self.responses.unresponsive_nodes();
         for peer in ctx.rng.sample(&unresponsive, count) {
-            ctx.send(peer, Channel::Datagram, Message::Configs(ConfigsMessage::SeqRequest));
+            ctx.transmit(peer, Channel::Datagram, NodeMessage::Configs(ConfigsMessage::SeqRequest));
         }
     }
 
@@ -192,7 +193,7 @@ impl Configs {
         self.responses.expect_response(peer, ctx.now.time);
         // The first synchronization must not wait for a timeout because of a lost datagram.
         let channel = if self.initial_sync.is_complete() { Channel::Datagram } else { Channel::Ordered };
-        ctx.send(peer, channel, Message::Configs(ConfigsMessage::Compare { index, buckets }));
+        ctx.transmit(peer, channel, NodeMessage::Configs(ConfigsMessage::Compare { index, buckets }));
     }
 
     /// Calls `read` with the part of the hash tree that this node and `peer` have in common, without members that
@@ -221,7 +222,7 @@ impl Configs {
     ) {
         if !self.subscribers.is_peer(sender) {
             // Only peers have comparable stores. To compare with others would be expensive.
-            ctx.send(sender, Channel::Datagram, Message::Configs(ConfigsMessage::Busy));
+            ctx.transmit(sender, Channel::Datagram, NodeMessage::Configs(ConfigsMessage::Busy));
             return;
         }
         let own = cluster.state.position().index;
@@ -255,7 +256,7 @@ impl Configs {
         };
         let channel =
             if matches!(answer, ConfigsMessage::InSync { .. } | ConfigsMessage::Busy) { Channel::Datagram } else { Channel::Bulk };
-        ctx.send(sender, channel, Message::Configs(answer));
+        ctx.transmit(sender, channel, NodeMessage::Configs(answer));
     }
 
     /// Whether this node exchanges configs with another peer. Two exchanges of the same configs would double the cost.
@@ -310,7 +311,7 @@ impl Configs {
             self.anti_entropy.outgoing.iter_mut().for_each(|outgoing| outgoing.has_more = true);
         }
         let complete = self.initial_sync.is_complete();
-        ctx.send(sender, Channel::Bulk, Message::Configs(ConfigsMessage::Versions { leaves, held, complete, rest: false }));
+        ctx.transmit(sender, Channel::Bulk, NodeMessage::Configs(ConfigsMessage::Versions { leaves, held, complete, rest: false }));
         true
     }
 
@@ -341,7 +342,7 @@ impl Configs {
             if has_newer || incoming.is_some() {
                 let complete = self.initial_sync.is_complete();
                 let answer = ConfigsMessage::Versions { leaves: Vec::new(), held: newer, complete, rest: false };
-                ctx.send(sender, Channel::Bulk, Message::Configs(answer));
+                ctx.transmit(sender, Channel::Bulk, NodeMessage::Configs(answer));
             }
         }
         let tree = self.store.hash_tree();

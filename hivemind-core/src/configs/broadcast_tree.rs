@@ -11,7 +11,8 @@ use super::{ClusterContext, Configs};
 use crate::context::{Context, Report};
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::message::{ConfigsMessage, Message};
+use crate::message::ConfigsMessage;
+use crate::node_message::NodeMessage;
 use crate::wire::host_config::{ConfigVersion, HeldConfig};
 
 /// The maximum number of trees in which a node forwards one version: the two of the host, and some of nodes that
@@ -91,7 +92,7 @@ impl Configs {
         let (member, offered) = (entry.member, entry.config.config.version());
         let is_news = self.insert(entry, Some(sender), cluster, ctx) == Ok(true);
         let version = self.store.version(member).copied();
-        ctx.send(sender, Channel::Ordered, Message::Configs(ConfigsMessage::Stored { member, version }));
+        ctx.transmit(sender, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Stored { member, version }));
         if version == Some(offered) {
             let root = if root.is_none() { ctx.node } else { root };
             self.forward(member, root, is_news, cluster, ctx);
@@ -109,7 +110,7 @@ impl Configs {
     ) {
         let version = self.store.version(member).copied();
         if version.is_some_and(|version| version >= advertised) || !self.store.hash_tree().includes(member) {
-            ctx.send(sender, Channel::Ordered, Message::Configs(ConfigsMessage::Stored { member, version }));
+            ctx.transmit(sender, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Stored { member, version }));
             if version == Some(advertised) {
                 self.forward(member, root, false, cluster, ctx);
             }
@@ -153,8 +154,8 @@ impl Configs {
         let Some(publisher) = cluster.state.member(member) else { return };
         let (Some(entry), Some(version)) = (self.store.entry(member), self.store.version(member).copied()) else { return };
         let ring = self.subscribers.subscribers_of(publisher).into_owned();
-        let advert = Message::Configs(ConfigsMessage::Advertise { member, version, root });
-        let offer = Message::Configs(ConfigsMessage::Offer { entry, root });
+        let advert = NodeMessage::Configs(ConfigsMessage::Advertise { member, version, root });
+        let offer = NodeMessage::Configs(ConfigsMessage::Offer { entry, root });
         let mut parents = vec![top];
         while let Some(parent) = parents.pop() {
             for child in children(&ring, root, parent, ctx.settings.configs.forward_fanout) {
@@ -162,13 +163,13 @@ impl Configs {
                 if child == member || child == ctx.node {
                     parents.push(child);
                 } else if self.is_unavailable(child, cluster) {
-                    ctx.send(child, Channel::Datagram, advert.clone());
+                    ctx.transmit(child, Channel::Datagram, advert.clone());
                     parents.push(child);
                 } else if is_full {
                     self.expect_acknowledgement(child, member, root, ctx);
-                    ctx.send(child, Channel::Ordered, offer.clone());
+                    ctx.transmit(child, Channel::Ordered, offer.clone());
                 } else {
-                    ctx.send(child, Channel::Datagram, advert.clone());
+                    ctx.transmit(child, Channel::Datagram, advert.clone());
                 }
             }
         }

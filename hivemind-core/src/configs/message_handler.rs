@@ -8,7 +8,8 @@ use super::{ClusterContext, Configs};
 use crate::context::{Context, DropReason};
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::message::{ConfigsMessage, Message};
+use crate::message::ConfigsMessage;
+use crate::node_message::NodeMessage;
 use crate::wire::host_config::HeldConfig;
 
 /// The maximum number of configs in a received request.
@@ -76,7 +77,7 @@ impl Configs {
             }
             ConfigsMessage::SeqRequest => {
                 let version = self.store.version(sender).copied();
-                ctx.send(sender, Channel::Ordered, Message::Configs(ConfigsMessage::Stored { member: sender, version }));
+                ctx.transmit(sender, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Stored { member: sender, version }));
                 true
             }
         };
@@ -115,7 +116,7 @@ impl Configs {
     /// Requests configs from another node. Other nodes may only send configs that this node requested.
     pub(super) fn request_configs(&mut self, source: NodeId, nodes: Vec<NodeId>, ctx: &mut Context<'_>) {
         self.requested.entry(source).or_default().extend(&nodes);
-        ctx.send(source, Channel::Ordered, Message::Configs(ConfigsMessage::Fetch { nodes }));
+        ctx.transmit(source, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Fetch { nodes }));
     }
 
     /// Sends the requested configs. If they do not fit in one message, the sender requests the rest again.
@@ -131,7 +132,7 @@ impl Configs {
                 None => missing.push(member),
             }
         }
-        ctx.send(sender, Channel::Bulk, Message::Configs(ConfigsMessage::Batch { configs, missing }));
+        ctx.transmit(sender, Channel::Bulk, NodeMessage::Configs(ConfigsMessage::Batch { configs, missing }));
     }
 
     fn handle_batch(

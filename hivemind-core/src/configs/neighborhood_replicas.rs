@@ -4,7 +4,8 @@ use super::{ClusterContext, Configs, placement};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::message::{ConfigsMessage, Message};
+use crate::message::ConfigsMessage;
+use crate::node_message::NodeMessage;
 
 impl Configs {
     /// After a start, asks neighbors for the configs that this node must hold as a replica, and lacks.
@@ -27,7 +28,7 @@ impl Configs {
                 placement::replica_order(cluster.state, neighborhood, host).into_iter().filter(|&node| cluster.reachable(node));
             for node in candidates.take(ctx.settings.configs.offer_neighbors).filter(|&node| node != own) {
                 let offer = ConfigsMessage::Offer { entry: entry.clone(), root: NodeId::NONE };
-                ctx.send(node, Channel::Ordered, Message::Configs(offer));
+                ctx.transmit(node, Channel::Ordered, NodeMessage::Configs(offer));
             }
         }
     }

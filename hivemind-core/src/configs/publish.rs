@@ -9,7 +9,8 @@ use crate::context::{Context, Report};
 use crate::frame::Channel;
 use crate::ids::{NodeId, Seq};
 use crate::injected_bug::InjectedBug;
-use crate::message::{ConfigsMessage, Message};
+use crate::message::ConfigsMessage;
+use crate::node_message::NodeMessage;
 use crate::storage::Write;
 use crate::timers::Timer;
 use crate::wire::codec::SECTION_LIMIT;
@@ -136,7 +137,7 @@ impl Configs {
         for recipient in recipients {
             self.own_config.pending_offers.insert(recipient, ctx.now.time);
             let entry = HeldConfig { member: ctx.node, config: SignedConfig::clone(&signed) };
-            ctx.send(recipient, Channel::Ordered, Message::Configs(ConfigsMessage::Offer { entry, root: NodeId::NONE }));
+            ctx.transmit(recipient, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::Offer { entry, root: NodeId::NONE }));
         }
     }
 
@@ -175,7 +176,7 @@ impl Configs {
             ctx.set_timer(if is_slow { retry * SHIP_SLOWDOWN } else { retry }, Timer::Offer { round });
         } else if is_aboard {
             for holder in self.holders(cluster, ctx).listed.nodes.intersection(&self.own_config.holders) {
-                ctx.send(*holder, Channel::Ordered, Message::Configs(ConfigsMessage::SeqRequest));
+                ctx.transmit(*holder, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::SeqRequest));
             }
             ctx.set_timer(SHIP_CHECK_INTERVAL, Timer::Offer { round });
         }
@@ -237,7 +238,7 @@ impl Configs {
         for recipient in
             subscribers.into_iter().take(ctx.settings.configs.offer_subscribers).chain(holders.replicas).collect::<BTreeSet<NodeId>>()
         {
-            ctx.send(recipient, Channel::Ordered, Message::Configs(ConfigsMessage::SeqRequest));
+            ctx.transmit(recipient, Channel::Ordered, NodeMessage::Configs(ConfigsMessage::SeqRequest));
         }
     }
 

@@ -13,7 +13,8 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::NodeId;
 use crate::links::ship_keepalive_interval;
-use crate::message::{ConfigsMessage, MembershipMessage, Message};
+use crate::message::{ConfigsMessage, MembershipMessage};
+use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::host_config::HeldConfig;
 
@@ -65,7 +66,7 @@ impl ShipSync {
         let Some(peer) = self.peer.filter(|peer| ctx.timers.links.home_voter != Some(*peer)) else { return };
         if ctx.now.time.since(self.pinged_at) >= ship_keepalive_interval(ctx.settings) {
             self.pinged_at = ctx.now.time;
-            ctx.send(peer, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(peer, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
         }
     }
 
@@ -81,10 +82,10 @@ impl ShipSync {
         let Some(host) = state.member(entry.member) else { return };
         for follower in self.followers.keys().filter_map(|node| state.member(*node)) {
             if follower.subscribes_to(host) && follower.site() != host.site() {
-                ctx.send(
+                ctx.transmit(
                     follower.node,
                     Channel::Ordered,
-                    Message::Configs(ConfigsMessage::Offer { entry: entry.clone(), root: NodeId::NONE }),
+                    NodeMessage::Configs(ConfigsMessage::Offer { entry: entry.clone(), root: NodeId::NONE }),
                 );
             }
         }

@@ -38,12 +38,12 @@ use super::state::ReplicatedState;
 use super::state::leave::MAX_REPORTERS;
 use crate::cluster_state::{ClusterState, Neighborhood};
 use crate::context::Context;
+use crate::control_outcome::ControlOutcome;
 use crate::ids::{NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::message::FailureReport;
 use crate::settings::ControlSettings;
 use crate::time::{Time, Timestamp};
-use crate::wire::command::Outcome;
 use crate::wire::feature::SITES;
 
 /// The maximum number of members that the leader probes in one review.
@@ -387,9 +387,9 @@ impl FailureReports {
     }
 
     /// Records the outcome of a proposal. The removal may be proposed again. A refused one does not count toward the rate.
-    pub(super) fn proposal_decided(&mut self, id: ProposalId, outcome: &Outcome) {
+    pub(super) fn proposal_decided(&mut self, id: ProposalId, outcome: &ControlOutcome) {
         self.proposed.retain(|_, proposed| *proposed != id);
-        if matches!(outcome, Outcome::Refused(_)) {
+        if matches!(outcome, ControlOutcome::Refused(_)) {
             self.leaves.retain(|(proposed, _)| *proposed != id);
         }
     }

@@ -12,7 +12,8 @@ use crate::context::{Context, Report};
 use crate::frame::Channel;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
-use crate::message::{MembershipMessage, Message};
+use crate::message::MembershipMessage;
+use crate::node_message::NodeMessage;
 use crate::raft::Progress;
 use crate::settings::ControlSettings;
 use crate::time::Time;
@@ -117,7 +118,7 @@ impl FollowerHealth {
         let Some(state) = group.state().filter(|_| !lagging.is_empty()) else { return };
         for voter in state.cluster_state.voters().filter(|voter| *voter != group.node() && !lagging.contains(voter)) {
             let nodes = lagging.iter().copied().collect();
-            ctx.send(voter, Channel::Ordered, Message::Membership(MembershipMessage::NotFollowing { nodes }));
+            ctx.transmit(voter, Channel::Ordered, NodeMessage::Membership(MembershipMessage::NotFollowing { nodes }));
         }
     }
 

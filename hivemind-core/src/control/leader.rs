@@ -12,22 +12,24 @@ use super::follower_health::FollowerHealth;
 use super::leader_transfer::{LeaderTransfer, choose_target};
 use super::maintenance::Maintenance;
 use super::other_voters::OtherVoters;
-use super::output::ControlOutput;
+use super::output::Output;
 use super::proposal_checks::{ended_membership, refusal};
 use super::region_planner::RegionPlanner;
 use super::state::member_updates;
 use super::uptimes::Uptimes;
 use super::voter_planner::{Step, VoterPlanner};
 use crate::context::Context;
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::frame::{Channel, LeaderHeartbeat};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::links::neighborhood_patience;
-use crate::message::{MembershipMessage, Message};
+use crate::message::MembershipMessage;
+use crate::node_message::NodeMessage;
 use crate::raft::pending_timer::PendingTimer;
 use crate::time::Time;
 use crate::timers::Timer;
-use crate::wire::command::{Outcome, Proposal, Refusal};
+use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{LeaveReason, VotingStatus};
 use crate::wire::region::RegionName;
@@ -111,11 +113,11 @@ impl Leader {
             return;
         }
         if let Some(refusal) = refusal(&proposal, group, ctx) {
-            return group.send_outcome(id, Outcome::Refused(refusal), ctx);
+            return group.send_outcome(id, ControlOutcome::Refused(refusal), ctx);
         }
         let proposer = id.node;
         if proposal.command.reports_own_change() && !group.is_in_group(proposer) && !self.event_limit.allow(proposer, ctx.now.time) {
-            return group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
+            return group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
         }
         if let ControlOperation::TransferLeadership { target } = proposal.command {
             return self.transfer.request(id, target, deadline, group, ctx);
@@ -123,11 +125,11 @@ impl Leader {
         let ended_membership = ended_membership(&proposal.command, group);
         if let Some(blocker) = ended_membership.filter(|node| self.must_stay(*node, &proposal.command, group, ctx)) {
             if let Some(refusal) = self.last_copy_refusal(blocker, group).filter(|_| is_eviction(&proposal.command)) {
-                group.send_outcome(id, Outcome::Refused(refusal), ctx);
+                group.send_outcome(id, ControlOutcome::Refused(refusal), ctx);
             } else if self.is_last_possible_voter(blocker, group, ctx) {
-                group.send_outcome(id, Outcome::Refused(Refusal::StillVoter { node: blocker }), ctx);
+                group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::StillVoter { node: blocker }), ctx);
             } else if self.blocked.len() >= ctx.settings.raft.max_proposals {
-                group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
+                group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
             } else {
                 self.blocked.push(proposal, blocker, deadline);
                 self.review_needed = true;
@@ -160,7 +162,7 @@ impl Leader {
     }
 
     /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.
-    fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<Refusal> {
+    fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<ControlRefusal> {
         let state = &group.state().filter(|_| !self.irreplaceable.contains(&node))?.cluster_state;
         state.regions().values().filter(|region| region.voters.contains(&node)).find_map(|region| {
             let name = &region.name;
@@ -172,7 +174,7 @@ impl Leader {
             };
             let reason =
                 format!("this host may have the last copy of the region {name}; first {advice}, or run `hivemind region delete {name}`");
-            Some(Refusal::Invalid { reason })
+            Some(ControlRefusal::Invalid { reason })
         })
     }
 
@@ -186,7 +188,7 @@ impl Leader {
     }
 
     /// Does the work that became possible or necessary. Returns whether the group has new work.
-    pub(super) fn process(&mut self, group: &mut ControlGroup, outputs: &mut VecDeque<ControlOutput>, ctx: &mut Context<'_>) -> bool {
+    pub(super) fn process(&mut self, group: &mut ControlGroup, outputs: &mut VecDeque<Output>, ctx: &mut Context<'_>) -> bool {
         self.transfer.process(group, ctx);
         let has_resumed = self.resume_blocked(group, ctx);
         let has_proposed = self.review_needed && group.is_established() && self.review(group, outputs, ctx);
@@ -221,7 +223,7 @@ impl Leader {
         let now = ctx.now.time;
         if self.request_timer.fire(now) {
             for blocked in self.blocked.take(|blocked| blocked.deadline <= now) {
-                group.send_outcome(blocked.proposal.id, Outcome::Refused(Refusal::StillVoter { node: blocked.blocker }), ctx);
+                group.send_outcome(blocked.proposal.id, ControlOutcome::Refused(ControlRefusal::StillVoter { node: blocked.blocker }), ctx);
             }
         }
     }
@@ -263,7 +265,7 @@ impl Leader {
     }
 
     /// Replaces voters, removes failed members and maintains the event log. Returns whether it proposed anything.
-    fn review(&mut self, group: &mut ControlGroup, outputs: &mut VecDeque<ControlOutput>, ctx: &mut Context<'_>) -> bool {
+    fn review(&mut self, group: &mut ControlGroup, outputs: &mut VecDeque<Output>, ctx: &mut Context<'_>) -> bool {
         self.review_needed = false;
         self.ending_memberships.retain(|id, _| group.is_pending(*id));
         let review = self.failure_reports.review(group, ctx);
@@ -431,17 +433,12 @@ fn is_eviction(command: &ControlOperation) -> bool {
 }
 
 /// Probes reported members, and asks the other voters to do so too where necessary.
-fn send_probe_requests(
-    probe_requests: Vec<ProbeRequest>,
-    group: &ControlGroup,
-    outputs: &mut VecDeque<ControlOutput>,
-    ctx: &mut Context<'_>,
-) {
+fn send_probe_requests(probe_requests: Vec<ProbeRequest>, group: &ControlGroup, outputs: &mut VecDeque<Output>, ctx: &mut Context<'_>) {
     let voters: Vec<NodeId> = group.state().into_iter().flat_map(|state| state.cluster_state.voters()).collect();
     for ProbeRequest { suspect, by_all_voters } in probe_requests {
-        outputs.push_back(ControlOutput::Probe { suspect });
+        outputs.push_back(Output::Probe { suspect });
         for &voter in voters.iter().filter(|voter| by_all_voters && **voter != suspect && **voter != group.node()) {
-            ctx.send(voter, Channel::Ordered, Message::Membership(MembershipMessage::ProbeRequest { suspect }));
+            ctx.transmit(voter, Channel::Ordered, NodeMessage::Membership(MembershipMessage::ProbeRequest { suspect }));
         }
     }
 }

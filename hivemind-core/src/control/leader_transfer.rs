@@ -5,10 +5,10 @@
 
 use super::ControlGroup;
 use crate::context::Context;
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::ids::{NodeId, ProposalId};
 use crate::raft::StateMachine;
 use crate::time::Time;
-use crate::wire::command::{Outcome, Refusal};
 
 /// The requested transfer, if there is one.
 #[derive(Debug, Default)]
@@ -56,7 +56,7 @@ impl LeaderTransfer {
         ctx: &mut Context<'_>,
     ) {
         if self.is_pending() {
-            return group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
+            return group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
         }
         let election_timeout = ctx.settings.raft.tick * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
         let progress_known_at = deadline.min(ctx.now.time + election_timeout);
@@ -79,9 +79,9 @@ impl LeaderTransfer {
 }
 
 impl TransferRequest {
-    fn start(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Option<Outcome> {
+    fn start(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Option<ControlOutcome> {
         if !group.is_leader() || self.deadline <= ctx.now.time {
-            return Some(Outcome::Refused(Refusal::Busy));
+            return Some(ControlOutcome::Refused(ControlRefusal::Busy));
         }
         if group.is_changing() || !group.is_established() {
             return None;
@@ -92,24 +92,24 @@ impl TransferRequest {
                 self.started = Some(StartedTransfer { target, term: group.term() });
                 None
             }
-            Err(Refusal::NotCaughtUp { .. } | Refusal::NoTransferTarget) if ctx.now.time < self.progress_known_at => None,
-            Err(refusal) => Some(Outcome::Refused(refusal)),
+            Err(ControlRefusal::NotCaughtUp { .. } | ControlRefusal::NoTransferTarget) if ctx.now.time < self.progress_known_at => None,
+            Err(refusal) => Some(ControlOutcome::Refused(refusal)),
         }
     }
 
-    fn outcome(&self, started: StartedTransfer, group: &ControlGroup, ctx: &Context<'_>) -> Option<Outcome> {
+    fn outcome(&self, started: StartedTransfer, group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOutcome> {
         let is_still_leader = group.is_leader() && (group.term() > started.term || !group.is_transferring_leadership());
         match group.leader() {
             Some(leader) if leader != group.node() => {
                 let position = group.state().map(|state| state.cluster_state.position());
                 Some(match position.filter(|_| leader == started.target || self.target.is_none()) {
-                    Some(position) => Outcome::Committed { position },
+                    Some(position) => ControlOutcome::Committed { position },
                     // A different voter than the requested one became the leader.
-                    None => Outcome::OutcomeUnknown,
+                    None => ControlOutcome::OutcomeUnknown,
                 })
             }
-            Some(_) if is_still_leader => Some(Outcome::Refused(Refusal::TransferFailed { node: started.target })),
-            Some(_) | None if self.deadline <= ctx.now.time => Some(Outcome::OutcomeUnknown),
+            Some(_) if is_still_leader => Some(ControlOutcome::Refused(ControlRefusal::TransferFailed { node: started.target })),
+            Some(_) | None if self.deadline <= ctx.now.time => Some(ControlOutcome::OutcomeUnknown),
             Some(_) | None => None,
         }
     }
@@ -117,8 +117,8 @@ impl TransferRequest {
 
 /// Chooses the new leader: the requested one, or the voter with the longest log. If several have the same length,
 /// the one with the lowest id.
-pub(super) fn choose_target(requested: Option<NodeId>, group: &ControlGroup, ctx: &Context<'_>) -> Result<NodeId, Refusal> {
-    let Some(state) = group.state() else { return Err(Refusal::Degraded) };
+pub(super) fn choose_target(requested: Option<NodeId>, group: &ControlGroup, ctx: &Context<'_>) -> Result<NodeId, ControlRefusal> {
+    let Some(state) = group.state() else { return Err(ControlRefusal::Degraded) };
     let cluster_state = &state.cluster_state;
     let reachable = group.reachable_nodes(ctx);
     let stays =
@@ -126,17 +126,17 @@ pub(super) fn choose_target(requested: Option<NodeId>, group: &ControlGroup, ctx
     let is_ready = |node: NodeId| reachable.contains(&node) && group.has_caught_up(node);
     let time = group.log_time(ctx);
     match requested {
-        Some(node) if cluster_state.member(node).is_none() => Err(Refusal::NotAMember { node }),
-        Some(node) if node == group.node() => Err(Refusal::AlreadyLeader { node }),
-        Some(node) if !stays(node) => Err(Refusal::NotVoting { node }),
-        Some(node) if cluster_state.is_restarting(node, time) => Err(Refusal::Restarting { node }),
-        Some(node) if !is_ready(node) => Err(Refusal::NotCaughtUp { node }),
+        Some(node) if cluster_state.member(node).is_none() => Err(ControlRefusal::NotAMember { node }),
+        Some(node) if node == group.node() => Err(ControlRefusal::AlreadyLeader { node }),
+        Some(node) if !stays(node) => Err(ControlRefusal::NotVoting { node }),
+        Some(node) if cluster_state.is_restarting(node, time) => Err(ControlRefusal::Restarting { node }),
+        Some(node) if !is_ready(node) => Err(ControlRefusal::NotCaughtUp { node }),
         Some(node) => Ok(node),
         None => {
             let fits =
                 |node: &NodeId| *node != group.node() && stays(*node) && is_ready(*node) && !cluster_state.is_restarting(*node, time);
             let targets = cluster_state.voters().filter(fits);
-            targets.max_by_key(|node| (group.progress(*node).matched, std::cmp::Reverse(*node))).ok_or(Refusal::NoTransferTarget)
+            targets.max_by_key(|node| (group.progress(*node).matched, std::cmp::Reverse(*node))).ok_or(ControlRefusal::NoTransferTarget)
         }
     }
 }

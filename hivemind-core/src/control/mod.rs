@@ -57,10 +57,11 @@ use std::collections::{BTreeSet, VecDeque};
 
 use imbl::OrdMap;
 
+pub use crate::released::control_plane::ControlOutput;
 pub(crate) use feature_rollout::FeatureRollout;
 pub use follower_health::VoterProblem;
 use leader::Leader;
-pub use output::ControlOutput;
+pub(crate) use output::Output;
 pub use prebuilt_state::PrebuiltState;
 pub(crate) use state::ReplicatedState;
 pub use state::legacy;
@@ -69,7 +70,8 @@ pub(crate) use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Report};
 use crate::ids::{ClusterId, Epoch, GroupId, Index, NodeId, NodeName, ProposalId, PublicKey};
-use crate::message::{ControlMessage, FailureReport, MAX_REPORTED_MEMBERS};
+use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
+use crate::node_message::ControlGroupMessage;
 use crate::raft::configuration::Configuration;
 use crate::raft::{GroupOutput, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _};
 use crate::settings::ControlSettings;
@@ -112,7 +114,7 @@ type ControlGroup = RaftGroup<ReplicatedState>;
 /// The control plane on one node.
 pub struct ControlPlane {
     group: ControlGroup,
-    outputs: VecDeque<ControlOutput>,
+    outputs: VecDeque<Output>,
     leader: Leader,
 }
 
@@ -209,7 +211,7 @@ impl ControlPlane {
 
     fn handle_group_output(&mut self, output: GroupOutput<ReplicatedState>, ctx: &mut Context<'_>) {
         match output {
-            GroupOutput::Persist { number, writes } => self.outputs.push_back(ControlOutput::Persist { number, writes }),
+            GroupOutput::Persist { number, writes } => self.outputs.push_back(Output::Persist { number, writes }),
             GroupOutput::Proposed { proposal, deadline } => self.leader.handle_proposal(proposal, deadline, &mut self.group, ctx),
             GroupOutput::Applied { commands, events } => {
                 self.leader.on_applied(&commands, !events.is_empty(), &self.group, ctx.now.time);
@@ -217,29 +219,29 @@ impl ControlPlane {
                     self.handle_group_output(GroupOutput::SnapshotInstalled, ctx);
                 }
                 if !events.is_empty() {
-                    self.outputs.push_back(ControlOutput::Committed { events });
+                    self.outputs.push_back(Output::Committed { events });
                 }
             }
             GroupOutput::SnapshotInstalled => {
                 if let Some(state) = self.group.state() {
                     let cluster_state = Box::new(state.cluster_state.clone());
-                    self.outputs.push_back(ControlOutput::SnapshotInstalled { cluster_state, tail: state.tail.to_vec() });
+                    self.outputs.push_back(Output::SnapshotInstalled { cluster_state, tail: state.tail.to_vec() });
                 }
             }
             GroupOutput::Outcome { id, outcome } if ControlGroup::is_internal(id) => {
                 self.leader.failure_reports.proposal_decided(id, &outcome);
             }
-            GroupOutput::Outcome { id, outcome } => self.outputs.push_back(ControlOutput::Outcome { id, outcome }),
-            GroupOutput::ReadIndex { id, index } => self.outputs.push_back(ControlOutput::ReadIndex { id, index }),
+            GroupOutput::Outcome { id, outcome } => self.outputs.push_back(Output::Outcome { id, outcome }),
+            GroupOutput::ReadIndex { id, index } => self.outputs.push_back(Output::ReadIndex { id, index }),
             GroupOutput::LeaderChanged { leader, term } => {
-                self.outputs.push_back(ControlOutput::LeaderChanged { leader, term });
+                self.outputs.push_back(Output::LeaderChanged { leader, term });
                 self.leader.forward_blocked(&mut self.group, ctx);
             }
             GroupOutput::LeadershipChanged { is_leader: true } => self.leader.on_leadership_gained(ctx),
             GroupOutput::LeadershipChanged { is_leader: false } => self.leader.on_leadership_lost(),
-            GroupOutput::EntriesForgotten => self.outputs.push_back(ControlOutput::EntriesForgotten),
-            GroupOutput::Removed => self.outputs.push_back(ControlOutput::RemovedFromGroup),
-            GroupOutput::UnknownData(data) => self.outputs.push_back(ControlOutput::UnknownData(data)),
+            GroupOutput::EntriesForgotten => self.outputs.push_back(Output::EntriesForgotten),
+            GroupOutput::Removed => self.outputs.push_back(Output::RemovedFromGroup),
+            GroupOutput::UnknownData(data) => self.outputs.push_back(Output::UnknownData(data)),
         }
     }
 
@@ -250,12 +252,6 @@ impl ControlPlane {
         self.process(ctx);
     }
 
-    /// Proposes a [`Command`](crate::wire::command::Command) of this node. The outcome follows once as [`ControlOutput::Outcome`].
-    pub fn propose(&mut self, proposal: Proposal, ctx: &mut Context<'_>) {
-        let Proposal { id, time, command } = proposal;
-        self.propose_operation(Proposal { id, time, command: command.into() }, ctx);
-    }
-
     /// Requests the event index for a linearizable read. The answer follows once as [`ControlOutput::ReadIndex`]. A
     /// repeated request with the same id has no effect.
     pub fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
@@ -264,8 +260,8 @@ impl ControlPlane {
     }
 
     /// Handles a message of the group. The caller has verified the sender's identity.
-    pub fn handle_message(&mut self, from: NodeId, message: ControlMessage, ctx: &mut Context<'_>) {
-        if let Err(reason) = self.group.handle_message(from, message.map_command(ControlOperation::from), ctx) {
+    pub(crate) fn handle_group_message(&mut self, from: NodeId, message: ControlGroupMessage, ctx: &mut Context<'_>) {
+        if let Err(reason) = self.group.handle_message(from, message, ctx) {
             self.report_dropped(from, reason, ctx);
         }
         self.process(ctx);
@@ -284,7 +280,7 @@ impl ControlPlane {
             Timer::RaftRequests { .. } => self.group.handle_request_timer(ctx),
             Timer::LeaderHeartbeat => {
                 let heartbeat = self.leader.handle_heartbeat_timer(&self.group, ctx);
-                self.outputs.extend(heartbeat.map(ControlOutput::LeaderHeartbeat));
+                self.outputs.extend(heartbeat.map(Output::LeaderHeartbeat));
             }
             Timer::PendingRequests => self.leader.handle_request_timer(&mut self.group, ctx),
             Timer::Housekeeping => self.leader.handle_review_timer(&mut self.group, ctx),
@@ -320,7 +316,7 @@ impl ControlPlane {
         if !self.group.is_in_group(from) {
             return self.report_dropped(from, "a probe request from a node that is not a voter", ctx);
         }
-        self.outputs.push_back(ControlOutput::Probe { suspect });
+        self.outputs.push_back(Output::Probe { suspect });
     }
 
     /// Handles the leader's list of nodes that do not follow the log.
@@ -361,7 +357,7 @@ impl ControlPlane {
     /// learns from it which nodes are voters.
     pub fn handle_view(&mut self, cluster_state: &ClusterState) {
         if self.group.observe_members(cluster_state.position().index, cluster_state.raft_members()) {
-            self.outputs.push_back(ControlOutput::RemovedFromGroup);
+            self.outputs.push_back(Output::RemovedFromGroup);
         }
     }
 
@@ -375,7 +371,7 @@ impl ControlPlane {
     }
 
     /// Returns the next output. Call it repeatedly after each method that takes `&mut self`.
-    pub fn poll_output(&mut self) -> Option<ControlOutput> {
+    pub(crate) fn next_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 

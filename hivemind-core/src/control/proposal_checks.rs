@@ -3,14 +3,15 @@
 use super::ControlGroup;
 use super::state::{admission, join, leave, member_updates};
 use crate::context::Context;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::NodeId;
-use crate::wire::command::{AllowedProposers, Proposal, Refusal};
+use crate::wire::command::{AllowedProposers, Proposal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::SITES;
 use crate::wire::site::Location;
 
 /// Why the leader refuses a proposal, if it does.
-pub(super) fn refusal(proposal: &Proposal<ControlOperation>, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
+pub(super) fn refusal(proposal: &Proposal<ControlOperation>, group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlRefusal> {
     let (proposer, command) = (proposal.id.node, &proposal.command);
     let is_allowed = match command.proposers() {
         AllowedProposers::AnyMember => true,
@@ -25,28 +26,29 @@ pub(super) fn refusal(proposal: &Proposal<ControlOperation>, group: &ControlGrou
     validate(command, ctx)
         .err()
         .or_else(|| location_refusal(command))
-        .or_else(|| group.state()?.cluster_state.require_feature(command.required_feature()).err())
+        .or_else(|| group.state()?.cluster_state.require_feature(command.required_feature()).err().map(ControlRefusal::from))
         .or_else(|| admission_refusal(command, group, ctx))
         .or_else(|| size_refusal(command, group, ctx))
-        .or_else(|| (!is_allowed).then_some(Refusal::NotAVoter))
+        .or_else(|| (!is_allowed).then_some(ControlRefusal::NotAVoter))
         .or_else(|| hold_refusal(command, group, ctx))
 }
 
 /// Refuses a misuse of the names that declare a site. Older voters do not know them, so only the leader checks this.
-fn location_refusal(command: &ControlOperation) -> Option<Refusal> {
+fn location_refusal(command: &ControlOperation) -> Option<ControlRefusal> {
     let is_valid = match command {
         ControlOperation::Join(join) => Location::is_well_formed(&join.request.features),
         ControlOperation::UpdateMember { features, .. } => Location::is_well_formed(features),
         ControlOperation::EnableFeature { feature } => !feature.declares_location(),
         _ => true,
     };
-    (!is_valid)
-        .then(|| Refusal::Invalid { reason: "the name of a feature is reserved for sites; choose a name that starts with a letter".into() })
+    (!is_valid).then(|| ControlRefusal::Invalid {
+        reason: "the name of a feature is reserved for sites; choose a name that starts with a letter".into(),
+    })
 }
 
 /// Checks a hold on a feature, or the enabling of one. Older voters apply both commands without this rule, so only the leader checks it.
 /// It includes the entries that are not applied yet: of two such commands, only one succeeds.
-fn hold_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
+fn hold_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlRefusal> {
     if !matches!(command, ControlOperation::HoldFeature { .. } | ControlOperation::EnableFeature { .. }) {
         return None;
     }
@@ -55,14 +57,14 @@ fn hold_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<
     let enables_sites =
         matches!(command, ControlOperation::EnableFeature { feature } if feature.as_str() == SITES) && !state.has_feature(SITES);
     if enables_sites && state.members().values().any(|member| member.site().is_some()) {
-        return Some(Refusal::Busy);
+        return Some(ControlRefusal::Busy);
     }
-    state.hold_conflict(command)
+    state.hold_conflict(command).map(ControlRefusal::from)
 }
 
 /// Refuses joins, enrollments and updates of members that would be refused when applied. Any node can send them, and they must not
 /// fill the log. Returns `None` if the leader has not applied all committed entries.
-fn admission_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
+fn admission_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlRefusal> {
     let state = group.state().filter(|_| group.is_established() && group.has_applied_all())?;
     if let ControlOperation::Join(join) = command {
         state.check_join_allowed(&join.request).err()
@@ -77,13 +79,13 @@ fn admission_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Con
 
 /// Refuses commands that enlarge the state if it has reached its maximum size. Voters cannot
 /// load a larger snapshot.
-fn size_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
+fn size_refusal(command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlRefusal> {
     let (bytes, limit) = (group.state_bytes(), ctx.settings.control.max_state_bytes);
     let grows = match command {
         ControlOperation::Join(join) => group.state().is_none_or(|state| !state.has_join_grant(&join.request)),
         other => other.may_enlarge_state(),
     };
-    (grows && bytes >= limit).then_some(Refusal::Full { bytes: bytes as u64, limit: limit as u64 })
+    (grows && bytes >= limit).then_some(ControlRefusal::Full { bytes: bytes as u64, limit: limit as u64 })
 }
 
 /// The member whose membership a command ends.
@@ -97,7 +99,7 @@ pub(super) fn ended_membership(command: &ControlOperation, group: &ControlGroup)
 }
 
 /// Checks a command without regard to the state.
-fn validate(command: &ControlOperation, ctx: &Context<'_>) -> Result<(), Refusal> {
+fn validate(command: &ControlOperation, ctx: &Context<'_>) -> Result<(), ControlRefusal> {
     if let ControlOperation::Join(join) = command {
         join::validate_join(join, ctx.keys)
     } else if let ControlOperation::Enroll(enrollment) = command {

@@ -31,7 +31,8 @@ use crate::cluster_state::{ApplyEventError, ClusterState};
 use crate::context::{Context, Recipient, Report};
 use crate::frame::{Channel, Header};
 use crate::ids::{Index, NodeId, Position};
-use crate::message::{ClusterSnapshot, EventBatch, EventsMessage, Message};
+use crate::message::{ClusterSnapshot, EventBatch, EventsMessage};
+use crate::node_message::NodeMessage;
 use crate::timers::Timer;
 use crate::wire::event::{Checkpoint, Event, LeaveReason, LogEvent};
 use crate::wire::member_info::MemberInfo;
@@ -281,12 +282,12 @@ impl EventLog {
         match timer {
             Timer::Pull { attempt } => {
                 if let Some(target) = self.pull.on_timer(attempt, &self.cluster_state, peers, ctx) {
-                    ctx.send(target, Channel::Ordered, Message::Events(EventsMessage::Pull { after: self.position() }));
+                    ctx.transmit(target, Channel::Ordered, NodeMessage::Events(EventsMessage::Pull { after: self.position() }));
                 }
             }
             Timer::Announce { round } => {
                 for target in self.dissemination.announcement_targets(round, &self.cluster_state, peers, ctx) {
-                    ctx.send(target, Channel::Datagram, Message::Events(EventsMessage::Announce));
+                    ctx.transmit(target, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
                 }
             }
             _ => {}
@@ -369,10 +370,10 @@ impl EventLog {
             let batch = self.signed_events_after(before, ctx).filter(|batch| size_of(batch) <= PUSH_LIMIT);
             let message = batch.map_or(EventsMessage::Announce, EventsMessage::Push);
             for target in self.dissemination.push_targets(sender, &self.cluster_state, peers, ctx) {
-                ctx.send(target, Channel::Datagram, Message::Events(message.clone()));
+                ctx.transmit(target, Channel::Datagram, NodeMessage::Events(message.clone()));
             }
             for target in self.dissemination.remote_targets(sender, peers, ctx) {
-                ctx.send(target, Channel::Datagram, Message::Events(EventsMessage::Announce));
+                ctx.transmit(target, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
             }
         }
         self.dissemination.schedule_announcement(ctx);
@@ -407,8 +408,8 @@ fn member_that_left(event: &Event) -> Option<NodeId> {
 /// Sends a node the events that ended its membership, because members stop sending to it.
 fn send_to_former_member(member: &MemberInfo, batch: &EventBatch, ctx: &mut Context<'_>) {
     if let Some(&address) = member.addresses.first() {
-        let message = Message::Events(EventsMessage::Push(batch.clone()));
-        ctx.send_to(Recipient::Peer { key: member.key, address }, Channel::Ordered, message);
+        let message = NodeMessage::Events(EventsMessage::Push(batch.clone()));
+        ctx.transmit_to(Recipient::Peer { key: member.key, address }, Channel::Ordered, message);
     }
 }
 

@@ -7,7 +7,8 @@ use super::{EventLog, sign_checkpoint, size_of};
 use crate::context::{Context, Report};
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId, Position};
-use crate::message::{EventBatch, EventsMessage, Message};
+use crate::message::{EventBatch, EventsMessage};
+use crate::node_message::NodeMessage;
 use crate::settings::EventSettings;
 use crate::time::Time;
 
@@ -113,7 +114,7 @@ impl EventLog {
                 return;
             }
             RateDecision::TotalLimitReached => {
-                ctx.send(peer, Channel::Datagram, Message::Events(EventsMessage::TryAnotherPeer));
+                ctx.transmit(peer, Channel::Datagram, NodeMessage::Events(EventsMessage::TryAnotherPeer));
                 return;
             }
         }
@@ -132,7 +133,7 @@ impl EventLog {
             TailRange::UpToDate => EventsMessage::PullResponse(EventBatch::default()),
         };
         self.rate_limit.add(peer, size);
-        ctx.send(peer, Channel::Ordered, Message::Events(response));
+        ctx.transmit(peer, Channel::Ordered, NodeMessage::Events(response));
     }
 
     /// The events after a position, with a checkpoint for the last one. A voter signs it if there is none.

@@ -7,7 +7,7 @@ use hivemind_records::store::Files;
 
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
-use crate::raft::PeerMessage;
+use crate::node_message::PeerMessage;
 use crate::time::Time;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);

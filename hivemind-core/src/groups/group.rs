@@ -13,8 +13,7 @@ use super::{AccessRules, GroupsOutput, InstalledGroup};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
-use crate::raft::PeerMessage;
+use crate::message::GroupMessage;
 use crate::raft::message_validation::is_from_leader;
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
@@ -232,20 +231,11 @@ impl Group {
     ///
     /// # Errors
     /// The rule that the sender violated.
-    pub(super) fn handle_message(
-        &mut self,
-        from: NodeId,
-        message: GroupMessage<GroupRequest, GroupOutcome>,
-        ctx: &mut Context<'_>,
-    ) -> Result<(), &'static str> {
+    pub(super) fn handle_message(&mut self, from: NodeId, message: Incoming, ctx: &mut Context<'_>) -> Result<(), &'static str> {
         if self.requests.is_alone && self.members.contains_key(&from) {
             self.requests.is_alone = false;
         }
-        if let Some(bytes) = PeerMessage::bytes_in(&message) {
-            self.replica.push(ReplicaInput::Peer { from, bytes: bytes.clone() });
-            return Ok(());
-        }
-        let incoming = Incoming::decode(message)?;
+        let incoming = message.checked()?;
         let Some(message) = self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))? else { return Ok(()) };
         if let Some(Failure { kind: FailureKind::LogLost { leader_heard_at }, .. }) = &mut self.failure
             && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::NodeId;
-use crate::raft::copy_report::{CopyProgress, CopyReport};
+use crate::node_message::copy_report::{CopyProgress, CopyReport};
 
 /// What a voter has answered about its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

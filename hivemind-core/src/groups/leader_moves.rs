@@ -11,7 +11,8 @@ use super::replica::ReplicaStatus;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
-use crate::raft::{PeerMessage, RaftGroup, StateMachine};
+use crate::node_message::PeerMessage;
+use crate::raft::{RaftGroup, StateMachine};
 use crate::time::Time;
 use crate::wire::region::RegionName;
 

@@ -52,8 +52,8 @@ pub use hivemind_records::access::{Access, AccessError};
 pub use hivemind_records::replicated_data::ReplicatedData;
 use hivemind_records::store::{FileId, Files};
 
-pub(crate) use self::channel::Call;
 use self::channel::Query;
+pub(crate) use self::channel::{Call, Incoming};
 use self::contents::Contents;
 pub use self::contents::RegionCopy;
 use self::environment::Environment;
@@ -76,10 +76,10 @@ pub use self::worker::{Task, Workers};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId, RequestId};
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
-use crate::raft::PeerMessage;
+use crate::message::{GroupOutcome, GroupRequest};
+use crate::node_message::PeerMessage;
+pub use crate::node_message::copy_report::CopyProgress;
 pub use crate::raft::RepairCounts;
-pub use crate::raft::copy_report::CopyProgress;
 pub use crate::raft::{LogEnd, SnapshotError};
 use crate::storage::Write;
 use crate::wire::event::VotingStatus;
@@ -260,10 +260,9 @@ impl Groups {
         &mut self,
         (from, is_eligible): (NodeId, bool),
         id: GroupId,
-        message: GroupMessage<GroupRequest, GroupOutcome>,
+        message: Incoming,
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
-        let is_client_request = matches!(message, GroupMessage::Forward(_) | GroupMessage::ReadIndex { .. } | GroupMessage::Query { .. });
         let Some(group) = self.groups.get_mut(&id) else {
             // The sender may know earlier that a region was created, or later that it was deleted.
             return if id.is_created_region() { Ok(()) } else { Err("a message of a Raft group that this node does not know") };
@@ -272,7 +271,7 @@ impl Groups {
         let is_voter = group.is_known_voter(from)
             || group.replica.status.configuration.as_ref().is_some_and(|configuration| configuration.contains(from))
             || (is_eligible && group.replica.status.node.is_some() && group.replica.status.position.is_none());
-        if !is_voter && !is_client_request {
+        if !is_voter && !message.is_open_to_members() {
             return Err("a Raft message from a node that is not a voter or learner");
         }
         self.changed.insert(id);

@@ -9,9 +9,9 @@ use super::group::{FailureKind, Group};
 use super::replica::ReplicaStatus;
 use crate::cluster_state::ClusterState;
 use crate::ids::{GroupId, Index, NodeId};
+use crate::node_message::copy_report::{CopyProgress, CopyReport};
 use crate::raft::RepairCounts;
 use crate::raft::configuration::Configuration;
-use crate::raft::copy_report::{CopyProgress, CopyReport};
 use crate::time::Time;
 
 /// The state of a group on one node.

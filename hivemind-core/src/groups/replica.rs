@@ -20,6 +20,7 @@ use crate::error::UnknownData;
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupRequest};
+use crate::node_message::EncodedPeerMessage;
 use crate::raft::configuration::Configuration;
 use crate::raft::{LogEnd, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
 use crate::settings::Settings;
@@ -37,10 +38,9 @@ pub(super) enum ReplicaInput {
         from: NodeId,
         message: BatchMessage,
     },
-    /// An encoded [`PeerMessage`] of a voter or learner.
     Peer {
         from: NodeId,
-        bytes: Bytes,
+        message: EncodedPeerMessage,
     },
     /// Raft's clock advances. The leader also compares its voters with those of the control plane.
     Tick {
@@ -93,7 +93,8 @@ impl ReplicaInput {
     pub(super) fn droppable_bytes(&self) -> usize {
         INPUT_BYTES
             + match self {
-                ReplicaInput::Message { message: GroupMessage::Raft(bytes), .. } | ReplicaInput::Peer { bytes, .. } => bytes.len(),
+                ReplicaInput::Message { message: GroupMessage::Raft(bytes), .. } => bytes.len(),
+                ReplicaInput::Peer { message, .. } => message.0.len(),
                 ReplicaInput::Message { message: GroupMessage::SnapshotChunk(chunk), .. } => chunk.bytes.len(),
                 ReplicaInput::Message { message: GroupMessage::Forward(proposal), .. } | ReplicaInput::Propose(proposal) => {
                     proposal.command.commands.len()

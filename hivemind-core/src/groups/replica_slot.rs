@@ -21,7 +21,8 @@ use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::GroupRequest;
-use crate::raft::{GroupOutput, LogEnd, PeerMessage, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::node_message::PeerMessage;
+use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
@@ -399,7 +400,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::Message { from, message } => {
                 self.outputs.extend(group.handle_message(from, message, ctx).err().map(|rule| ReplicaOutput::Invalid(from, rule)));
             }
-            ReplicaInput::Peer { from, bytes } => match PeerMessage::decode(&bytes) {
+            ReplicaInput::Peer { from, message } => match message.decode() {
                 Some(message) => self.handle_peer_message(from, message, ctx),
                 None => self.outputs.push_back(ReplicaOutput::Invalid(from, "a message between voters that does not decode")),
             },

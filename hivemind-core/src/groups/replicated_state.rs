@@ -16,7 +16,8 @@ use crate::bounded_map::BoundedMap;
 use crate::frame::Channel;
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
-use crate::message::{GroupOutcome, Message};
+use crate::message::GroupOutcome;
+use crate::node_message::NodeMessage;
 use crate::raft::configuration::{Configuration, VotingChange};
 use crate::raft::{NotApplied, RaftGroup, SnapshotEncoder, SnapshotError, StateMachine};
 use crate::time::Timestamp;
@@ -318,7 +319,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         Ok(ReplicatedState { data: D::decode(data)?, replication })
     }
 
-    fn wrap(group: GroupId, channel: Channel, message: BatchMessage) -> (Channel, Message) {
+    fn wrap(group: GroupId, channel: Channel, message: BatchMessage) -> (Channel, NodeMessage) {
         channel::wrap(group, channel, message)
     }
 

@@ -65,7 +65,7 @@ impl Place<'_> {
 
     fn send(&self, to: NodeId, message: BatchMessage, ctx: &mut Context<'_>) {
         let (channel, message) = channel::wrap(self.group, Channel::Ordered, message);
-        ctx.send(to, channel, message);
+        ctx.transmit(to, channel, message);
     }
 
     fn is_in_group(&self, node: NodeId) -> bool {
@@ -129,6 +129,7 @@ impl Requests {
                 response.send(place.group, id, id.node, ctx);
             }
             Incoming::Response(..) => {}
+            Incoming::Peer(message) => _ = place.replica.push(ReplicaInput::Peer { from, message }),
             Incoming::Replica(GroupMessage::Query { id, query, is_linearizable }) => {
                 self.ask(Asker::Node(id), Query { request: query, is_linearizable }, place, ctx);
             }

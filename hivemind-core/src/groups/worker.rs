@@ -117,7 +117,8 @@ pub(super) struct LentReplica {
 
 impl LentReplica {
     pub(super) fn new(group: GroupId, replica: Box<dyn Replica>) -> Self {
-        let (out, timers) = (Outbox::default(), Timers::default());
+        let out = Outbox::default();
+        let timers = Timers::with_transmit_queue();
         LentReplica {
             group,
             status: replica.status(),
@@ -160,7 +161,8 @@ impl LentReplica {
         let (waiting, task) = (std::mem::take(&mut self.waiting), self.task_mut());
         task.replica.stop();
         waiting.iter().for_each(|input| task.replica.give_up(input.asker()));
-        (task.out, task.timers) = Default::default();
+        task.out = Outbox::default();
+        task.timers = Timers::with_transmit_queue();
         (self.status, self.waiting_bytes) = (self.wait().status(), 0);
     }
 
@@ -197,7 +199,9 @@ impl LentReplica {
         }
         self.task_mut();
         let mut task = self.task.take().expect("it is back");
-        ctx.out.sends.append(&mut task.out.sends);
+        for transmit in task.timers.transmits.take() {
+            ctx.transmit_to(transmit.to, transmit.channel, transmit.message);
+        }
         ctx.out.reports.append(&mut task.out.reports);
         ctx.timers.append(&mut task.timers);
         self.access_rules.set_time(ctx.now.wall);

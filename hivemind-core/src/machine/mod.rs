@@ -79,7 +79,6 @@ use bytes::Bytes;
 pub use self::interface::effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
 pub use self::interface::input::{InputAnswer, MachineInput};
 pub use self::interface::queries::Queries;
-pub use self::interface::released_input::Input;
 pub use self::interface::status::Status;
 pub use self::lifecycle::prebuilt_cluster::{PrebuiltCluster, cached_config};
 pub use self::lifecycle::startup::{ClusterBootstrap, StartError, Startup};
@@ -90,6 +89,7 @@ pub use self::requests::voter_survey::{SurveyId, SurveyResult};
 pub use crate::copies::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, files_named_by, region_in, region_outlooks};
 pub use crate::groups::{Task, Workers};
 pub use crate::own_membership::Phase;
+pub use crate::released::input::Input;
 
 use self::effect_queue::EffectQueue;
 use self::frames::early_frames::EarlyFrames;
@@ -111,13 +111,13 @@ use crate::context::{DropReason, Outbox};
 use crate::control::{ControlPlane, FeatureRollout};
 use crate::copies::RegionCopies;
 use crate::events::EventLog;
-use crate::frame::Frame;
 use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, Workplace};
 use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::membership::Membership;
 use crate::message::GroupOutcome;
+use crate::node_message::NodeFrame;
 use crate::own_membership::NodeProfile;
 use crate::problem::ProblemKind;
 use crate::rng::Rng;
@@ -210,7 +210,7 @@ impl Machine {
             MachineInput::Received { peer, source, channel, bytes, queued_for } => {
                 self.timers.note_delay(queued_for, self.now.time);
                 if self.phase != Phase::Starting {
-                    let frame = Frame::decode(&bytes, channel).map_err(DropReason::Wire);
+                    let frame = NodeFrame::decode(&bytes, channel).map_err(DropReason::Wire);
                     if let Err(reason) = frame.and_then(|frame| self.handle_frame(peer, source, frame)) {
                         context!(self).report_dropped(peer, reason);
                     }
@@ -303,11 +303,11 @@ impl Machine {
             }
             MachineInput::RequestRegionLeader { group, target } => self.groups.request_leader(group, target, &mut context!(self)),
             MachineInput::StartSurvey => {
-                let id = self.surveys.start(&survey_view!(self), &mut context!(self));
+                let id = self.begin_survey();
                 answer = Some(InputAnswer::SurveyStarted(id));
             }
             MachineInput::PollSurvey { id } => {
-                let result = self.surveys.poll(id, &survey_view!(self), &mut context!(self));
+                let result = self.continue_survey(id);
                 answer = Some(InputAnswer::Survey(result));
             }
             MachineInput::PlanRecovery { last_generation, number } => {
@@ -493,6 +493,7 @@ impl Machine {
         self.phase = Phase::Stopped;
         self.timers.clear();
         self.out = Outbox::default();
+        self.timers.transmits.take();
         self.effects.push(Effect::Halt(reason));
     }
 }

@@ -43,7 +43,8 @@ use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Report};
 use crate::frame::Channel;
 use crate::ids::{Index, NeighborhoodId, NodeId};
-use crate::message::{self, FailureReport, Message};
+use crate::message::{self, FailureReport};
+use crate::node_message::NodeMessage;
 use crate::timers::Timer;
 use crate::wire::member_info::PeerHint;
 
@@ -242,7 +243,7 @@ impl Membership {
         if self.voters.contains(&node) {
             self.start_probe(node, Duration::ZERO, ctx);
         } else {
-            ctx.send(node, Channel::Datagram, Message::Membership(message::MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::Ping { token: 0 }));
         }
     }
 
@@ -264,7 +265,7 @@ impl Membership {
             }
             // Answer even if foca considers the sender down, because that refutes a false alarm.
             message::MembershipMessage::Ping { token } => {
-                ctx.send(sender, Channel::Datagram, Message::Membership(message::MembershipMessage::Pong { token }));
+                ctx.transmit(sender, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::Pong { token }));
             }
             // `record_frame` handles responses, and the control plane the others.
             message::MembershipMessage::Pong { .. }
@@ -278,7 +279,7 @@ impl Membership {
                 self.neighborhood_monitor.handle_keepalive(sender, neighborhood, cluster_state, ctx.now.time);
                 // A small site has too few remote peers to get the leader heartbeat from them in time.
                 if cluster_state.site_of(sender) != cluster_state.site_of(ctx.node) {
-                    ctx.send(sender, Channel::Datagram, Message::Events(message::EventsMessage::Announce));
+                    ctx.transmit(sender, Channel::Datagram, NodeMessage::Events(message::EventsMessage::Announce));
                 }
             }
         }
@@ -297,7 +298,7 @@ impl Membership {
         if let Some(retired) = self.retired_instances.iter_mut().find(|retired| retired.neighborhood() == neighborhood) {
             if let Some(packet) = retired.answer(sender, packet)? {
                 let swim = message::MembershipMessage::Swim { neighborhood: neighborhood.0, created: neighborhood.1, packet };
-                ctx.send(sender, Channel::Datagram, Message::Membership(swim));
+                ctx.transmit(sender, Channel::Datagram, NodeMessage::Membership(swim));
             }
             return Ok(());
         }
@@ -519,7 +520,7 @@ impl Membership {
         let is_slow = probe.state() == ProbeState::Failed && !self.voters.contains(&ctx.node) && !self.voters.contains(&suspect);
         let slowdown = if is_slow { (self.unreachable.len() / 2).clamp(1, MAX_SLOWDOWN) } else { 1 };
         ctx.set_timer(wait * slowdown as u32, Timer::DirectProbe { suspect, round });
-        ctx.send(suspect, Channel::Datagram, Message::Membership(message::MembershipMessage::Ping { token: round }));
+        ctx.transmit(suspect, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::Ping { token: round }));
         if is_news {
             self.update_failure_report(ctx);
         }
@@ -555,7 +556,7 @@ impl Membership {
             if voter == ctx.node {
                 self.outputs.push_back(Output::FailureReport(report.clone()));
             } else {
-                ctx.send(voter, Channel::Datagram, Message::Membership(message::MembershipMessage::FailureReport(report.clone())));
+                ctx.transmit(voter, Channel::Datagram, NodeMessage::Membership(message::MembershipMessage::FailureReport(report.clone())));
             }
         }
     }

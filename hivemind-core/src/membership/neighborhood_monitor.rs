@@ -14,7 +14,8 @@ use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NeighborhoodId, NodeId};
-use crate::message::{self, Message};
+use crate::message::{self};
+use crate::node_message::NodeMessage;
 use crate::rendezvous_hash::rank;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -155,7 +156,11 @@ fn send_keepalives(unreachable: impl Fn(NodeId) -> bool, voters: &[NodeId], clus
         .filter(|&voter| voter != ctx.node)
         .collect();
     for voter in recipients {
-        ctx.send(voter, Channel::Datagram, Message::Membership(message::MembershipMessage::NeighborhoodKeepalive { neighborhood: id }));
+        ctx.transmit(
+            voter,
+            Channel::Datagram,
+            NodeMessage::Membership(message::MembershipMessage::NeighborhoodKeepalive { neighborhood: id }),
+        );
     }
 }
 

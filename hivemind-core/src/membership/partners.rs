@@ -10,7 +10,8 @@ use std::time::Duration;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::message::{MembershipMessage, Message};
+use crate::message::MembershipMessage;
+use crate::node_message::NodeMessage;
 use crate::time::Time;
 
 #[derive(Clone, Copy, Debug)]
@@ -75,7 +76,7 @@ impl Partners {
                 check.suspects.push(node);
             } else {
                 *contact = Contact::PingedSince(first_ping);
-                ctx.send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+                ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
                 check.wait = check.wait.min(ping_interval).min(period - now.since(first_ping));
             }
         }

@@ -15,7 +15,8 @@ use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason};
 use crate::frame::Channel;
 use crate::ids::{NeighborhoodId, NodeId};
-use crate::message::{self, Message};
+use crate::message::{self};
+use crate::node_message::NodeMessage;
 use crate::rng::Rng;
 use crate::timers::Timer;
 use crate::wire::member_info::{MAX_ADDRESSES, PeerHint};
@@ -267,7 +268,11 @@ impl PeerSampling {
             if cluster_state.is_full() { random_remote_members(cluster_state, room, ctx) } else { self.sample_known(room, ctx.rng) };
         members.extend(remote.into_iter().filter(|member| member.node != recipient));
         if !members.is_empty() {
-            ctx.send(recipient, Channel::Datagram, Message::Membership(message::MembershipMessage::PeerSample { members, reply_wanted }));
+            ctx.transmit(
+                recipient,
+                Channel::Datagram,
+                NodeMessage::Membership(message::MembershipMessage::PeerSample { members, reply_wanted }),
+            );
         }
     }
 }

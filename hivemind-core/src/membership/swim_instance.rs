@@ -16,6 +16,7 @@ use crate::context::{Context, DropReason, Report};
 use crate::frame::Channel;
 use crate::ids::{Index, NeighborhoodId, NodeId};
 use crate::message;
+use crate::node_message::NodeMessage;
 use crate::rng::Rng;
 use crate::settings::MembershipSettings;
 use crate::time::Time;
@@ -409,7 +410,7 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
             self.has_sent = true;
             let packet = Bytes::copy_from_slice(data);
             let swim = message::MembershipMessage::Swim { neighborhood: peer.neighborhood, created: peer.created, packet };
-            self.ctx.send(peer.node, Channel::Datagram, message::Message::Membership(swim));
+            self.ctx.transmit(peer.node, Channel::Datagram, NodeMessage::Membership(swim));
         }
     }
 

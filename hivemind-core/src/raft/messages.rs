@@ -8,16 +8,17 @@ use super::raft_node::StepResult;
 use super::{GroupOutput, RaftGroup, StateMachine, commit_notice, message_validation};
 use crate::context::Context;
 use crate::frame::Channel;
-use crate::ids::NodeId;
+use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
+use crate::node_message::{NodeMessage, PeerMessage};
 use crate::timers::Timer;
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Sends a message to the same group on another node.
     pub(super) fn send(&self, to: NodeId, channel: Channel, message: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
         let (channel, message) = S::wrap(self.id, channel, message);
-        ctx.send(to, channel, message);
+        ctx.transmit(to, channel, message);
     }
 
     /// Remembers from which node a request arrived.
@@ -29,12 +30,12 @@ impl<S: StateMachine> RaftGroup<S> {
     pub(super) fn answer(&self, to: NodeId, answer: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
         let (channel, message) = S::wrap(self.id, Channel::Ordered, answer);
         if let Some(forwarder) = self.forwarders.of(to) {
-            ctx.send(forwarder, channel, message.clone());
+            ctx.transmit(forwarder, channel, message.clone());
             if channel == Channel::Bulk {
                 return;
             }
         }
-        ctx.send(to, channel, message);
+        ctx.transmit(to, channel, message);
     }
 
     /// Handles a message of the group. The caller has verified the sender's identity.
@@ -125,5 +126,14 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Handles a lost connection. Raft sends unacknowledged messages again.
     pub(crate) fn handle_unreachable(&mut self, node: NodeId) {
         self.raft.report_unreachable(node);
+    }
+}
+
+impl PeerMessage {
+    pub(crate) fn send(&self, group: GroupId, to: NodeId, ctx: &mut Context<'_>) {
+        let message = self.encode();
+        let channel = Channel::for_size(message.0.len());
+        let sender = ProposalId { node: ctx.node, boot: ctx.boot, counter: 0 };
+        ctx.transmit(to, channel, NodeMessage::Peer { group, sender, message });
     }
 }

@@ -39,7 +39,6 @@ mod commit_notice;
 mod config;
 pub(crate) mod configuration;
 mod contacts;
-pub(crate) mod copy_report;
 mod file_transfer;
 mod flow_control;
 mod forwarders;
@@ -51,7 +50,6 @@ mod members;
 pub(crate) mod message_validation;
 mod messages;
 mod output;
-mod peer_message;
 mod pending_requests;
 pub(crate) mod pending_timer;
 mod proposals;
@@ -87,7 +85,6 @@ use log_clock::LogClock;
 use log_tail::LogTail;
 use members::Members;
 pub(crate) use output::GroupOutput;
-pub(crate) use peer_message::PeerMessage;
 use pending_requests::PendingRequests;
 use pending_timer::PendingTimer;
 pub(crate) use raft_node::Progress;
@@ -140,7 +137,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     files: Option<Arc<dyn Files>>,
     /// `None` on a node without files.
     receiver: Option<StateReceiver<S>>,
-    /// Whether the other voters know all [`PeerMessage`]s.
+    /// Whether the other voters know all [`PeerMessage`](crate::node_message::PeerMessage)s.
     pub(crate) has_peer_messages: bool,
     renewal: Renewal,
     pub(crate) repair_counts: RepairCounts,

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use hivemind_records::repair::{Answer, CatchUp, CatchUpStep, Question};
 
+use super::StateMachine;
 use super::raft_node::Offer;
 use super::snapshot_transfer::RequestTimer;
-use super::{PeerMessage, StateMachine};
 use crate::context::Context;
 use crate::ids::GroupId;
+use crate::node_message::PeerMessage;
 use crate::time::Time;
 
 /// While its jobs run, the receiver says this often that it still needs the snapshot.

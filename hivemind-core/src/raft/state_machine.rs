@@ -12,7 +12,8 @@ use crate::error::SnapshotError;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
-use crate::message::{GroupMessage, Message};
+use crate::message::GroupMessage;
+use crate::node_message::NodeMessage;
 use crate::time::Timestamp;
 use crate::wire::command::Proposal;
 
@@ -85,7 +86,7 @@ pub(crate) trait StateMachine: Clone {
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
 
     /// Addresses a message of the group to the same group on another node. A large one may need another channel.
-    fn wrap(group: GroupId, channel: Channel, message: GroupMessage<Self::Command, Self::Outcome>) -> (Channel, Message);
+    fn wrap(group: GroupId, channel: Channel, message: GroupMessage<Self::Command, Self::Outcome>) -> (Channel, NodeMessage);
 
     /// Set if the state can keep a part of itself in files.
     fn file_backed(&self) -> Option<&dyn FileBacked> {

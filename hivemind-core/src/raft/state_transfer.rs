@@ -14,12 +14,13 @@ use hivemind_records::store::{FileBacked as _, FileError, FileId, Files};
 use super::file_transfer::{FileReceiver, Next};
 use super::raft_node::{ChunkError, Offer, Received};
 use super::record_transfer::RecordReceiver;
-use super::{PeerMessage, RaftGroup, StateMachine};
+use super::{RaftGroup, StateMachine};
 use crate::context::Context;
 use crate::error::UnknownData;
 use crate::frame::Channel;
 use crate::ids::{Digest256, NodeId};
 use crate::message::{GroupMessage, SnapshotChunk, SnapshotChunkRequest};
+use crate::node_message::PeerMessage;
 use crate::time::Time;
 
 pub(super) struct StateReceiver<S> {

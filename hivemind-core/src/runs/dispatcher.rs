@@ -18,7 +18,8 @@ use crate::frame::Channel;
 use crate::ids::{Index, NodeId, NodeName};
 use crate::injected_bug::InjectedBug;
 use crate::links::LARGE_BODY;
-use crate::message::{Message, RunsMessage};
+use crate::message::RunsMessage;
+use crate::node_message::NodeMessage;
 use crate::regions::{RUNS_STREAM, Run, RunCommand, RunTable};
 use crate::time::Time;
 use crate::timers::Timer;
@@ -326,7 +327,7 @@ impl Dispatcher {
                 }
             }
             let mut send = |to, steps| {
-                ctx.send(to, Channel::Ordered, Message::Runs(RunsMessage::Steps { voter: own, id, run: Arc::clone(signed), steps }))
+                ctx.transmit(to, Channel::Ordered, NodeMessage::Runs(RunsMessage::Steps { voter: own, id, run: Arc::clone(signed), steps }))
             };
             // Each attempt takes another way, since a relay may fail or lie, and a link may be cut.
             let is_direct = steps.is_empty()

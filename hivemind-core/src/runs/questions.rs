@@ -18,7 +18,8 @@ use crate::frame::Channel;
 use crate::groups::Access;
 use crate::ids::{NodeId, NodeName, RequestId};
 use crate::links::LARGE_BODY;
-use crate::message::{Message, RunsMessage};
+use crate::message::RunsMessage;
+use crate::node_message::NodeMessage;
 use crate::regions::RUNS_STREAM;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -105,7 +106,7 @@ impl Questions {
             None => ctx.rng.next(),
         };
         let message = RunsMessage::Question { number, question: question.clone(), credential: credential.clone() };
-        ctx.send(voter, Channel::Ordered, Message::Runs(message));
+        ctx.transmit(voter, Channel::Ordered, NodeMessage::Runs(message));
         let check_at = now + TIMEOUT;
         ctx.timers.set(check_at, Timer::RunQuestion { number });
         self.pending.insert(number, PendingQuestion { question, credential, voter, asked_at: now, requests: vec![request], check_at });
@@ -119,7 +120,7 @@ impl Questions {
             return;
         }
         self.passed_on.insert(number, asker);
-        ctx.send(home_voter, Channel::Ordered, Message::Runs(RunsMessage::Question { number, question, credential }));
+        ctx.transmit(home_voter, Channel::Ordered, NodeMessage::Runs(RunsMessage::Question { number, question, credential }));
     }
 
     /// The member for which this voter has passed a question on.
@@ -167,7 +168,7 @@ pub(crate) fn send_response(to: NodeId, (asker, number): (NodeId, u64), mut resp
     {
         chunk.bytes.truncate(SLOW_CHUNK_BYTES);
     }
-    ctx.send(to, Channel::Ordered, Message::Runs(RunsMessage::Response { asker, number, response }));
+    ctx.transmit(to, Channel::Ordered, NodeMessage::Runs(RunsMessage::Response { asker, number, response }));
 }
 
 /// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the admitted hosts.
@@ -223,7 +224,7 @@ pub(crate) fn answer_question(
                     return Ok(None);
                 }
                 let message = RunsMessage::ReadOutput { asker, number, nonce: run.summary().signed.request.nonce, offset };
-                ctx.send(target, Channel::Ordered, Message::Runs(message));
+                ctx.transmit(target, Channel::Ordered, NodeMessage::Runs(message));
                 return Ok(None);
             }
         }))

@@ -12,7 +12,8 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Digest256, NodeId};
 use crate::keys::Purpose;
-use crate::message::{Message, RunsMessage};
+use crate::message::RunsMessage;
+use crate::node_message::NodeMessage;
 use crate::timers::Timer;
 use crate::wire::codec;
 use crate::wire::run::{Progress, RunId, RunReport, SignedRun};
@@ -71,7 +72,7 @@ impl Relay {
                 own = Some(step);
             } else if from == voter {
                 let message = RunsMessage::Steps { voter, id, run: Arc::clone(&run), steps: vec![step.clone()] };
-                ctx.send(step.target, Channel::Ordered, Message::Runs(message));
+                ctx.transmit(step.target, Channel::Ordered, NodeMessage::Runs(message));
             }
         }
         let Some(SignedStep { target, step, proof, salt, signature }) = own else { return Ok(None) };
@@ -99,7 +100,7 @@ impl Relay {
         let Some(&(relay, voter)) = self.routes.get(&report.nonce) else { return };
         let signature = ctx.keys.sign(&report_digest(ctx.node, &report));
         let reports = vec![SignedReport { target: ctx.node, report, signature }];
-        ctx.send(relay, Channel::Ordered, Message::Runs(RunsMessage::Reports { voter, reports }));
+        ctx.transmit(relay, Channel::Ordered, NodeMessage::Runs(RunsMessage::Reports { voter, reports }));
     }
 
     /// Collects the reports of a neighbor for a voter.
@@ -116,7 +117,7 @@ impl Relay {
     /// Sends the collected reports.
     pub(crate) fn flush(&mut self, ctx: &mut Context<'_>) {
         for (voter, reports) in std::mem::take(&mut self.batches) {
-            ctx.send(voter, Channel::Ordered, Message::Runs(RunsMessage::Reports { voter, reports }));
+            ctx.transmit(voter, Channel::Ordered, NodeMessage::Runs(RunsMessage::Reports { voter, reports }));
         }
     }
 }

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use imbl::OrdMap;
 
-use super::message::SiteMessage;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId};
 use crate::links::{neighborhood_patience, review_interval, ship_keepalive_interval};
-use crate::message::{EventsMessage, Message};
+use crate::message::EventsMessage;
+use crate::node_message::{NodeMessage, SiteMessage};
 use crate::settings::Settings;
 use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
@@ -121,7 +121,7 @@ impl Contacts {
         let heard = SiteMessage::Heard { members, homed };
         let own = ctx.node;
         for voter in state.raft_members().keys().filter(|voter| **voter != own && !state.has_failed(**voter)) {
-            heard.send(*voter, ctx);
+            heard.clone().send(*voter, ctx);
         }
     }
 
@@ -167,7 +167,7 @@ impl Contacts {
         self.burst_restored_at = self.burst_restored_at.max(now) + interval;
         let own = ctx.node;
         for (host, _) in self.home_voters.iter().filter(|(_, voter)| **voter == own) {
-            ctx.send(*host, Channel::Datagram, Message::Events(EventsMessage::Announce));
+            ctx.transmit(*host, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
         }
     }
 }

@@ -10,7 +10,6 @@
 //! It stores nothing. A node that loses one of these jobs forgets what it knew there, and counts silence from zero if the job returns.
 
 mod contacts;
-mod message;
 mod poll;
 mod uplink;
 mod watch;
@@ -20,13 +19,14 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use self::contacts::Contacts;
-pub(crate) use self::message::SiteMessage;
 use self::uplink::Uplink;
 use self::watch::{Situation, Watch};
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason};
+use crate::frame::Channel;
 use crate::ids::NodeId;
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
+use crate::node_message::{NodeMessage, SiteMessage};
 use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::SITES;
@@ -179,4 +179,11 @@ pub(crate) fn overdue_restarts(state: &ClusterState, ctx: &Context<'_>) -> OrdSe
     let Some(site) = state.site_of(ctx.node) else { return OrdSet::new() };
     let overdue = state.restarting().keys().filter(|node| state.restarting_until(**node).is_some_and(|until| until <= ctx.now.wall));
     overdue.copied().filter(|node| state.site_of(*node) == Some(site)).collect()
+}
+
+impl SiteMessage {
+    fn send(self, to: NodeId, ctx: &mut Context<'_>) {
+        let channel = if matches!(self, SiteMessage::Heard { .. }) { Channel::Ordered } else { Channel::Datagram };
+        ctx.transmit(to, channel, NodeMessage::Site(self));
+    }
 }

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::message::SiteMessage;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::message::{FailureReport, MembershipMessage, Message};
+use crate::message::{FailureReport, MembershipMessage};
+use crate::node_message::{NodeMessage, SiteMessage};
 use crate::time::Time;
 use crate::wire::timing::Timing;
 
@@ -116,7 +116,7 @@ impl Poll {
             // A member that restarts or resyncs answers only pings.
             if self.question == Question::Reach || contact.unanswered_since.is_some() {
                 let token = now.since_origin().as_micros() as u64;
-                ctx.send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token }));
+                ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token }));
             }
             contact.unanswered_since.get_or_insert(now);
             self.unanswered_since.get_or_insert(now);

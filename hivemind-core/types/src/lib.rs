@@ -11,10 +11,13 @@ pub mod duration_text;
 pub mod error;
 pub mod ids;
 pub mod injected_bug;
+#[doc(hidden)]
+pub mod internal;
 pub mod keys;
 pub mod printable;
 pub mod problem;
 mod quantity_text;
+mod released;
 pub mod rng;
 pub mod role;
 pub mod settings;

@@ -11,13 +11,14 @@ use super::ephemeral::EphemeralHosts;
 use super::fixed_sites::FixedSites;
 use super::join::validate_roles;
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeName, PublicKey, SectionKind};
 use crate::keys::Keys;
 use crate::time::Timestamp;
 use crate::wire::access::{
     AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS, NodePermissions, SignedEnrollment, Token,
 };
-use crate::wire::command::{Refusal, check_token};
+use crate::wire::command::check_token;
 use crate::wire::ephemeral::{check_ephemeral_token, refuse_votes};
 use crate::wire::event::Event;
 use crate::wire::grants::Grants;
@@ -120,14 +121,14 @@ impl AdmissionState {
 
     pub(super) fn fix_token_site(&mut self, id: PublicKey, site: &SiteName) -> Decision {
         if !self.tokens.contains_key(&id) {
-            return Err(Refusal::NoSuchToken);
+            return Err(ControlRefusal::NoSuchToken);
         }
         self.fixed_sites.tokens.insert(id, site.clone());
         Ok(None)
     }
 
     pub(super) fn fix_host_site(&mut self, key: PublicKey, site: Option<&SiteName>, cluster_state: &ClusterState) -> Decision {
-        let name = self.enrolled_keys.get(&key).ok_or(Refusal::NotEnrolled)?.name.clone();
+        let name = self.enrolled_keys.get(&key).ok_or(ControlRefusal::NotEnrolled)?.name.clone();
         if self.fixed_sites.hosts.get(&key) == site {
             return Ok(None);
         }
@@ -138,7 +139,7 @@ impl AdmissionState {
 
     pub(super) fn revoke_token(&mut self, id: PublicKey, now: Timestamp) -> Decision {
         if self.tokens.remove(&id).is_none() {
-            return Err(Refusal::NoSuchToken);
+            return Err(ControlRefusal::NoSuchToken);
         }
         self.remove_expired_tokens(now);
         Ok(Some(Event::AdmissionChanged(AdmissionChange::TokenRevoked { id })))
@@ -191,26 +192,26 @@ impl AdmissionState {
         request: &Enrollment,
         cluster_state: &ClusterState,
         now: Timestamp,
-    ) -> Result<Option<&Token>, Refusal> {
+    ) -> Result<Option<&Token>, ControlRefusal> {
         if request.cluster != cluster_state.cluster() {
-            return Err(Refusal::BadProof);
+            return Err(ControlRefusal::BadProof);
         }
         if self.revoked_keys.contains(&request.key) {
-            return Err(Refusal::Revoked);
+            return Err(ControlRefusal::Revoked);
         }
         if self.enrolled_keys.get(&request.key).is_some_and(|known| is_enrolled(known, request)) {
             return Ok(None);
         }
-        let token = self.tokens.get(&request.token).ok_or(Refusal::NoSuchToken)?;
+        let token = self.tokens.get(&request.token).ok_or(ControlRefusal::NoSuchToken)?;
         if token.expires <= now {
-            return Err(Refusal::TokenExpired);
+            return Err(ControlRefusal::TokenExpired);
         }
         let is_ephemeral = self.ephemeral.tokens.contains_key(&request.token);
         let owner = self.other_owner(request, cluster_state);
         // A host that takes over a name gets the use of its predecessor.
         let needs_use = self.uses_up_token(request) && !(is_ephemeral && owner.is_some());
         if needs_use && token.uses == 0 {
-            return Err(Refusal::TokenUsedUp);
+            return Err(ControlRefusal::TokenUsedUp);
         }
         if is_ephemeral {
             refuse_votes(request.voter, request.roles.iter().map(|role| &role.name))?;
@@ -221,7 +222,7 @@ impl AdmissionState {
         }
         check_permissions(&token.permissions, &request.roles, request.voter)?;
         if let Some(owner) = owner.filter(|owner| !self.may_take_over(owner, request, cluster_state, now)) {
-            return Err(Refusal::NameInUse { name: request.name.clone(), owner });
+            return Err(ControlRefusal::NameInUse { name: request.name.clone(), owner });
         }
         let adds_key = owner.is_none() && self.enrolled_keys.get(&request.key).is_none();
         if adds_key && self.enrolled_keys.len() >= cluster_state.max_enrolled() {
@@ -238,7 +239,7 @@ impl AdmissionState {
 
     pub(super) fn revoke_enrollment(&mut self, key: PublicKey, cluster_state: &ClusterState) -> Decision {
         if let Some(member) = cluster_state.member_by_key(&key) {
-            return Err(Refusal::StillMember { node: member.node });
+            return Err(ControlRefusal::StillMember { node: member.node });
         }
         // A cluster with open admission has hosts that are not enrolled.
         let absent = cluster_state.absent_by_key(&key).map(|host| &host.member.name);
@@ -248,9 +249,9 @@ impl AdmissionState {
     }
 
     /// Excludes a key from the cluster forever, and releases its name.
-    pub(super) fn revoke_key(&mut self, key: PublicKey) -> Result<(), Refusal> {
+    pub(super) fn revoke_key(&mut self, key: PublicKey) -> Result<(), ControlRefusal> {
         if self.revoked_keys.len() >= MAX_REVOKED {
-            return Err(Refusal::Invalid { reason: format!("{MAX_REVOKED} keys are already revoked, which is the maximum") });
+            return Err(ControlRefusal::Invalid { reason: format!("{MAX_REVOKED} keys are already revoked, which is the maximum") });
         }
         self.revoked_keys.insert(key);
         self.forget_key(&key);
@@ -270,7 +271,7 @@ impl AdmissionState {
         if !permissions.is_within_limits() {
             return invalid(format!("a host has at most {MAX_ROLES} roles, with {MAX_ROLES} section kinds each"));
         }
-        let enrolled = self.enrolled_keys.get(&key).ok_or(Refusal::NotEnrolled)?;
+        let enrolled = self.enrolled_keys.get(&key).ok_or(ControlRefusal::NotEnrolled)?;
         if enrolled.token.is_none() {
             return invalid("this host created the cluster and may do everything; change its settings, and restart it".into());
         }
@@ -280,10 +281,10 @@ impl AdmissionState {
         let member = cluster_state.member_by_key(&key);
         match member.map_or(Ok(()), |member| check_permissions(permissions, &member.roles, member.voter_eligible)) {
             Ok(()) => {}
-            Err(Refusal::VoterNotAdmitted) => {
+            Err(ControlRefusal::VoterNotAdmitted) => {
                 return invalid("the host may vote now; first remove `voter = true` from its settings, and restart it".into());
             }
-            Err(Refusal::RoleNotAdmitted { role } | Refusal::KindNotAdmitted { role, .. }) => {
+            Err(ControlRefusal::RoleNotAdmitted { role } | ControlRefusal::KindNotAdmitted { role, .. }) => {
                 return invalid(format!("the host performs the role {role} now; first remove it from its settings, and restart it"));
             }
             Err(other) => return Err(other),
@@ -316,7 +317,7 @@ impl AdmissionState {
         let reason = reason.filter(|_| is_drained).cloned();
         let member = cluster_state.member_by_key(&key);
         if member.is_none() && self.enrolled_keys.get(&key).is_none() {
-            return Err(Refusal::NotEnrolled);
+            return Err(ControlRefusal::NotEnrolled);
         }
         let is_changed = self.drained_keys.get(&key) != is_drained.then_some(&reason);
         let absent = self.enrolled_keys.get(&key).filter(|_| member.is_none() && is_changed);
@@ -339,13 +340,13 @@ impl AdmissionState {
         name: &NodeName,
         roles: &[RoleSpec],
         voter: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ControlRefusal> {
         if self.policy == AdmissionPolicy::Open && !self.ephemeral.needs_enrollment(key) {
             return Ok(());
         }
-        let enrolled = self.enrolled_keys.get(key).ok_or(Refusal::NotEnrolled)?;
+        let enrolled = self.enrolled_keys.get(key).ok_or(ControlRefusal::NotEnrolled)?;
         if enrolled.name != *name {
-            return Err(Refusal::EnrolledAs { name: enrolled.name.clone() });
+            return Err(ControlRefusal::EnrolledAs { name: enrolled.name.clone() });
         }
         match enrolled.token {
             Some(_) => check_permissions(&enrolled.permissions, roles, voter),
@@ -358,17 +359,17 @@ impl AdmissionState {
 /// Validates an enrollment without regard to the state. The leader does this before it appends the command to the log.
 ///
 /// # Errors
-/// [`Refusal::Invalid`] or [`Refusal::BadProof`]. The joining node is at fault.
-pub(in crate::control) fn validate_enrollment(signed: &SignedEnrollment, keys: &dyn Keys) -> Result<(), Refusal> {
+/// [`ControlRefusal::Invalid`] or [`ControlRefusal::BadProof`]. The joining node is at fault.
+pub(in crate::control) fn validate_enrollment(signed: &SignedEnrollment, keys: &dyn Keys) -> Result<(), ControlRefusal> {
     validate_roles(&signed.enrollment.roles)?;
-    if signed.has_valid_signatures(keys) { Ok(()) } else { Err(Refusal::BadProof) }
+    if signed.has_valid_signatures(keys) { Ok(()) } else { Err(ControlRefusal::BadProof) }
 }
 
 /// Checks whether a node may perform these roles, and become a voter if it wants to.
-fn check_permissions(permissions: &NodePermissions, roles: &[RoleSpec], voter: bool) -> Result<(), Refusal> {
+fn check_permissions(permissions: &NodePermissions, roles: &[RoleSpec], voter: bool) -> Result<(), ControlRefusal> {
     for role in roles {
         let Some(admitted) = permissions.roles.iter().find(|admitted| admitted.name == role.name) else {
-            return Err(Refusal::RoleNotAdmitted { role: role.name.clone() });
+            return Err(ControlRefusal::RoleNotAdmitted { role: role.name.clone() });
         };
         let beyond = |used: &[SectionKind], admitted: &Option<Vec<SectionKind>>| {
             let admitted = admitted.as_ref()?;
@@ -376,10 +377,10 @@ fn check_permissions(permissions: &NodePermissions, roles: &[RoleSpec], voter: b
         };
         let kind = beyond(&role.publishes, &admitted.publishes).or_else(|| beyond(&role.subscribes, &admitted.subscribes));
         if let Some(kind) = kind {
-            return Err(Refusal::KindNotAdmitted { role: role.name.clone(), kind });
+            return Err(ControlRefusal::KindNotAdmitted { role: role.name.clone(), kind });
         }
     }
-    if voter && !permissions.voter { Err(Refusal::VoterNotAdmitted) } else { Ok(()) }
+    if voter && !permissions.voter { Err(ControlRefusal::VoterNotAdmitted) } else { Ok(()) }
 }
 
 /// The part of a token's permissions that the node requests.
@@ -396,6 +397,6 @@ fn is_enrolled(known: &EnrollmentInfo, request: &Enrollment) -> bool {
         && check_permissions(&known.permissions, &request.roles, request.voter).is_ok()
 }
 
-fn invalid<T>(reason: String) -> Result<T, Refusal> {
-    Err(Refusal::Invalid { reason })
+fn invalid<T>(reason: String) -> Result<T, ControlRefusal> {
+    Err(ControlRefusal::Invalid { reason })
 }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use super::Decision;
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{Digest256, NodeId};
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
-use crate::wire::command::{CA_OVERLAP, Refusal};
+use crate::wire::command::CA_OVERLAP;
 use crate::wire::event::Event;
 
 /// Announces the next CA. The proposing voter has verified the certificates; the replicated state
@@ -18,13 +19,13 @@ pub(super) fn announce(cluster_state: &ClusterState, present: &CertificateBytes,
         return Ok(None);
     }
     if trust.former().is_some() {
-        return Err(Refusal::FormerCaTrusted);
+        return Err(ControlRefusal::FormerCaTrusted);
     }
     if trust.current().is_some_and(|current| current != present) {
-        return Err(Refusal::Outdated);
+        return Err(ControlRefusal::Outdated);
     }
     if next.certificate == *present {
-        return Err(Refusal::Invalid { reason: "the next certificate authority equals the current one; create a new one".into() });
+        return Err(ControlRefusal::Invalid { reason: "the next certificate authority equals the current one; create a new one".into() });
     }
     Ok(Some(Event::CaChanged(CaChange::Announced { present: present.clone(), next: next.clone() })))
 }
@@ -32,7 +33,7 @@ pub(super) fn announce(cluster_state: &ClusterState, present: &CertificateBytes,
 pub(super) fn report_key(cluster_state: &ClusterState, node: NodeId, authority: Digest256) -> Decision {
     let trust = cluster_state.trusted_cas();
     if !cluster_state.raft_members().contains_key(&node) {
-        return Err(Refusal::NotVoting { node });
+        return Err(ControlRefusal::NotVoting { node });
     }
     if trust.ca_key_held_by(node) == Some(authority) {
         return Ok(None);
@@ -40,7 +41,7 @@ pub(super) fn report_key(cluster_state: &ClusterState, node: NodeId, authority: 
     let next = trust.next().map(|next| &next.certificate);
     let is_known = trust.present().is_none_or(|present| present.digest() == authority);
     if !is_known && next.is_none_or(|next| next.digest() != authority) {
-        return Err(Refusal::Outdated);
+        return Err(ControlRefusal::Outdated);
     }
     Ok(Some(Event::CaChanged(CaChange::KeyHeld { node, authority })))
 }
@@ -48,11 +49,11 @@ pub(super) fn report_key(cluster_state: &ClusterState, node: NodeId, authority: 
 /// Stops trusting the former CA, which was replaced at `changed_at`.
 pub(super) fn retire(cluster_state: &ClusterState, early: bool, changed_at: Timestamp, now: Timestamp) -> Decision {
     if cluster_state.trusted_cas().former().is_none() {
-        return Err(Refusal::NoFormerCa);
+        return Err(ControlRefusal::NoFormerCa);
     }
     let passed = Duration::from_millis(now.0.saturating_sub(changed_at.0));
     match CA_OVERLAP.checked_sub(passed) {
-        Some(left) if !early && !left.is_zero() => Err(Refusal::CaOverlap { left }),
+        Some(left) if !early && !left.is_zero() => Err(ControlRefusal::CaOverlap { left }),
         Some(_) | None => Ok(Some(Event::CaChanged(CaChange::Retired))),
     }
 }

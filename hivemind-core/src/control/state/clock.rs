@@ -1,8 +1,8 @@
 //! Sets the log clock back, after the wall clocks of the voters were ahead.
 
 use super::{Decision, ReplicatedState};
+use crate::control_outcome::ControlRefusal;
 use crate::time::Timestamp;
-use crate::wire::command::Refusal;
 
 impl ReplicatedState {
     /// Sets the log clock back to `to`. Stored times that would be in the future move with it, so a new join token keeps its remaining lifetime.
@@ -10,7 +10,7 @@ impl ReplicatedState {
     pub(super) fn set_clock_back(&mut self, to: Timestamp) -> Decision {
         // All nodes know the deadline of a restart, so it cannot move without an event.
         if let Some(node) = self.cluster_state.first_restarting() {
-            return Err(Refusal::Restarting { node });
+            return Err(ControlRefusal::Restarting { node });
         }
         let Some(step) = self.log_time.0.checked_sub(to.0) else { return Ok(None) };
         let moved = |time: Timestamp| Timestamp(time.0.saturating_sub(step));

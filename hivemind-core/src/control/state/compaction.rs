@@ -2,20 +2,20 @@
 
 use super::Decision;
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::Index;
-use crate::wire::command::Refusal;
 use crate::wire::event::Event;
 
 pub(super) fn advance_epoch(cluster_state: &ClusterState, floor: Index) -> Decision {
     if floor <= cluster_state.floor() {
-        return Err(Refusal::Outdated);
+        return Err(ControlRefusal::Outdated);
     }
     let last = cluster_state.position().index;
     if floor > last.next() {
-        return Err(Refusal::Invalid { reason: format!("the floor {floor} is above the last event {last}") });
+        return Err(ControlRefusal::Invalid { reason: format!("the floor {floor} is above the last event {last}") });
     }
     match cluster_state.epoch().number.checked_add(1) {
         Some(number) => Ok(Some(Event::EpochAdvanced { number, floor })),
-        None => Err(Refusal::Invalid { reason: "the epoch number has reached its maximum".into() }),
+        None => Err(ControlRefusal::Invalid { reason: "the epoch number has reached its maximum".into() }),
     }
 }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::{DecidedEvent, Decision, DetailedDecision};
 use crate::cluster_state::{ClusterState, KnownCredential};
+use crate::control_outcome::ControlRefusal;
 use crate::ids::Digest256;
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialChange, CredentialId, MAX_CREDENTIALS, Right};
-use crate::wire::command::Refusal;
 use crate::wire::credential_terms::{CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_LIFETIME, Period};
 use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::CREDENTIALS_2;
@@ -50,7 +50,7 @@ pub(super) fn issue(
 
 /// Replaces what a credential permits.
 pub(super) fn change(cluster_state: &ClusterState, id: CredentialId, right: Option<Right>, grants: &Grants) -> Decision {
-    let known = cluster_state.credential_table().get(id).ok_or(Refusal::NoSuchCredential { id })?;
+    let known = cluster_state.credential_table().get(id).ok_or(ControlRefusal::NoSuchCredential { id })?;
     if known.credential.right == right && known.credential.grants == *grants {
         return Ok(None);
     }
@@ -65,7 +65,7 @@ pub(super) fn change(cluster_state: &ClusterState, id: CredentialId, right: Opti
 
 pub(super) fn revoke(cluster_state: &ClusterState, id: CredentialId) -> Decision {
     if cluster_state.credential_table().get(id).is_none() {
-        return Err(Refusal::NoSuchCredential { id });
+        return Err(ControlRefusal::NoSuchCredential { id });
     }
     Ok(Some(Event::CredentialsChanged(CredentialChange::Revoked { id })))
 }
@@ -146,33 +146,33 @@ fn replace_terms(
 }
 
 /// A credential that can have terms. The hold on a feature cannot.
-fn find(cluster_state: &ClusterState, id: CredentialId) -> Result<KnownCredential<'_>, Refusal> {
+fn find(cluster_state: &ClusterState, id: CredentialId) -> Result<KnownCredential<'_>, ControlRefusal> {
     cluster_state.require_feature(Some(CREDENTIALS_2))?;
     let known = cluster_state.credential_table().get(id);
-    known.filter(|known| held_feature(id, known.credential).is_none()).ok_or(Refusal::NoSuchCredential { id })
+    known.filter(|known| held_feature(id, known.credential).is_none()).ok_or(ControlRefusal::NoSuchCredential { id })
 }
 
-fn period(start: Timestamp, length: Duration) -> Result<Period, Refusal> {
+fn period(start: Timestamp, length: Duration) -> Result<Period, ControlRefusal> {
     if length > MAX_LIFETIME {
         return Err(invalid("a lifetime or overlap is at most 3660 days; choose a shorter one"));
     }
     Ok(Period::new(start, length))
 }
 
-fn require_new_secret(cluster_state: &ClusterState, hash: &Digest256) -> Result<(), Refusal> {
+fn require_new_secret(cluster_state: &ClusterState, hash: &Digest256) -> Result<(), ControlRefusal> {
     if *hash == Digest256::default() || cluster_state.credential_table().find(hash, Timestamp::default()).is_some() {
         return Err(invalid("a credential with this secret exists, or the secret is empty; create a new one"));
     }
     Ok(())
 }
 
-fn require_room(cluster_state: &ClusterState) -> Result<(), Refusal> {
+fn require_room(cluster_state: &ClusterState) -> Result<(), ControlRefusal> {
     if cluster_state.credentials().len() >= MAX_CREDENTIALS {
         return Err(invalid(format!("there are already {MAX_CREDENTIALS} credentials; revoke some first")));
     }
     Ok(())
 }
 
-fn invalid(reason: impl Into<String>) -> Refusal {
-    Refusal::Invalid { reason: reason.into() }
+fn invalid(reason: impl Into<String>) -> ControlRefusal {
+    ControlRefusal::Invalid { reason: reason.into() }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use crate::control_outcome::ControlRefusal;
 use crate::ids::PublicKey;
-use crate::wire::command::Refusal;
 use crate::wire::feature::FeatureName;
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
@@ -41,12 +41,16 @@ impl FixedSites {
     }
 
     /// Refuses the new features of a member if they move it to another site than its fixed one.
-    pub(in crate::control) fn check_update(&self, member: &MemberInfo, features: &BTreeSet<FeatureName>) -> Result<(), Refusal> {
+    pub(in crate::control) fn check_update(&self, member: &MemberInfo, features: &BTreeSet<FeatureName>) -> Result<(), ControlRefusal> {
         let Some(fixed) = self.hosts.get(&member.key) else { return Ok(()) };
         let location = Location::declared_in(features);
         let wanted = location.as_ref().map(|location| location.site.as_str());
         // After an operator has fixed another site, the member stays where it is until its settings change.
-        if wanted == Some(fixed.as_str()) || wanted == member.site() { Ok(()) } else { Err(Refusal::site_is_fixed(fixed)) }
+        if wanted == Some(fixed.as_str()) || wanted == member.site() {
+            Ok(())
+        } else {
+            Err(ControlRefusal::SiteIsFixed { site: fixed.clone() })
+        }
     }
 }
 

@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Decision, ReplicatedState, features};
 use crate::bounded_map::BoundedMap;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeId, PublicKey};
 use crate::keys::{Keys, Purpose};
 use crate::wire::codec;
-use crate::wire::command::Refusal;
 use crate::wire::event::Event;
 use crate::wire::member_info::{JoinRequest, MAX_ADDRESSES, MAX_ROLES, MemberInfo, RoleSpec, SignedJoin};
 
@@ -55,8 +55,8 @@ impl JoinGrants {
 /// appends the command to the log.
 ///
 /// # Errors
-/// [`Refusal::Invalid`]. The joining node is at fault.
-pub(in crate::control) fn validate_join(join: &SignedJoin, keys: &dyn Keys) -> Result<(), Refusal> {
+/// [`ControlRefusal::Invalid`]. The joining node is at fault.
+pub(in crate::control) fn validate_join(join: &SignedJoin, keys: &dyn Keys) -> Result<(), ControlRefusal> {
     let request = &join.request;
     if request.addresses.len() > MAX_ADDRESSES {
         return invalid(format!("the node has {} addresses, more than {MAX_ADDRESSES}", request.addresses.len()));
@@ -73,8 +73,8 @@ pub(in crate::control) fn validate_join(join: &SignedJoin, keys: &dyn Keys) -> R
 /// Checks the number of roles and the size of their lists.
 ///
 /// # Errors
-/// [`Refusal::Invalid`]. The node is at fault.
-pub(super) fn validate_roles(roles: &[RoleSpec]) -> Result<(), Refusal> {
+/// [`ControlRefusal::Invalid`]. The node is at fault.
+pub(super) fn validate_roles(roles: &[RoleSpec]) -> Result<(), ControlRefusal> {
     if roles.len() > MAX_ROLES {
         return invalid(format!("the node has {} roles, more than {MAX_ROLES}", roles.len()));
     }
@@ -88,8 +88,8 @@ fn longest_list(role: &RoleSpec) -> usize {
     [&role.requires, &role.bootstraps_from, &role.publishes, &role.subscribes].iter().map(|list| list.len()).max().unwrap_or(0)
 }
 
-fn invalid(reason: String) -> Result<(), Refusal> {
-    Err(Refusal::Invalid { reason })
+fn invalid(reason: String) -> Result<(), ControlRefusal> {
+    Err(ControlRefusal::Invalid { reason })
 }
 
 impl ReplicatedState {
@@ -104,11 +104,11 @@ impl ReplicatedState {
         }
         features::require_enabled(&self.cluster_state, &request.features)?;
         if let Some(owner) = self.cluster_state.member_by_name(&request.name).filter(|owner| owner.key != request.key) {
-            return Err(Refusal::NameInUse { name: request.name.clone(), owner: owner.key });
+            return Err(ControlRefusal::NameInUse { name: request.name.clone(), owner: owner.key });
         }
         let supersedes = self.membership_of(request);
         if let Some(old) = supersedes.filter(|old| self.cluster_state.raft_members().contains_key(old)) {
-            return Err(Refusal::StillVoter { node: old });
+            return Err(ControlRefusal::StillVoter { node: old });
         }
         let is_permitted = |roles, voter| self.admission.require_enrollment(&request.key, &request.name, roles, voter).is_ok();
         let roles = request.roles.iter().filter(|role| is_permitted(std::slice::from_ref(*role), false)).cloned().collect();
@@ -135,9 +135,9 @@ impl ReplicatedState {
         Ok(Some(Event::Joined { member, neighborhood: self.cluster_state.next_neighborhood(), supersedes, listed }))
     }
 
-    pub(in crate::control) fn check_join_allowed(&self, request: &JoinRequest) -> Result<(), Refusal> {
+    pub(in crate::control) fn check_join_allowed(&self, request: &JoinRequest) -> Result<(), ControlRefusal> {
         if self.admission.revoked_keys.contains(&request.key) {
-            return Err(Refusal::Revoked);
+            return Err(ControlRefusal::Revoked);
         }
         if self.has_join_grant(request) {
             return Ok(());
@@ -145,7 +145,7 @@ impl ReplicatedState {
         // A member that forwarded an old request of this key could send it again. It must not
         // end the current membership.
         if let Some(node) = self.membership_of(request).filter(|node| request.previous != Some(*node)) {
-            return Err(Refusal::StillMember { node });
+            return Err(ControlRefusal::StillMember { node });
         }
         // A host whose settings have more than it may do joins without that, and shows it as a problem.
         self.admission.require_enrollment(&request.key, &request.name, &[], false)

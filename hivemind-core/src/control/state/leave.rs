@@ -1,9 +1,9 @@
 //! Decides the command that ends a membership.
 
 use super::{Decision, ReplicatedState};
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeId, PublicKey};
 use crate::time::Timestamp;
-use crate::wire::command::Refusal;
 use crate::wire::event::{Event, LeaveReason};
 
 /// The maximum number of reporters in the reason of a leave.
@@ -16,10 +16,10 @@ const MAX_SEARCHED_EVENTS: usize = 100;
 const MAX_REMOVAL_MS: u64 = 60_000;
 
 /// Validates the reason of a leave without regard to the state.
-pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Refusal> {
+pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), ControlRefusal> {
     match reason {
         LeaveReason::Failed { reporters } if reporters.len() > MAX_REPORTERS => {
-            Err(Refusal::Invalid { reason: format!("the reason names {} reporters, more than {MAX_REPORTERS}", reporters.len()) })
+            Err(ControlRefusal::Invalid { reason: format!("the reason names {} reporters, more than {MAX_REPORTERS}", reporters.len()) })
         }
         LeaveReason::Failed { .. } | LeaveReason::Requested | LeaveReason::Evicted => Ok(()),
     }
@@ -34,13 +34,13 @@ impl ReplicatedState {
         }
         let key = self.cluster_state.require_member(node)?.key;
         if self.cluster_state.raft_members().contains_key(&node) {
-            return Err(Refusal::StillVoter { node });
+            return Err(ControlRefusal::StillVoter { node });
         }
         match reason {
             LeaveReason::Failed { .. } => {
                 validate_reason(reason)?;
                 if self.cluster_state.is_restarting(node, self.log_time) {
-                    return Err(Refusal::Restarting { node });
+                    return Err(ControlRefusal::Restarting { node });
                 }
                 self.admission.enrolled_keys.set_last_seen(&key, self.stopped_at(node, &key));
                 self.admission.ephemeral.begin_absence(key);

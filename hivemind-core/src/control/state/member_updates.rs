@@ -8,9 +8,10 @@ use super::features::{require_enabled, validate_features};
 use super::join::validate_roles;
 use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::NodeId;
 use crate::time::Timestamp;
-use crate::wire::command::{MAX_RESTART_GRACE, Refusal};
+use crate::wire::command::MAX_RESTART_GRACE;
 use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::FeatureName;
 use crate::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
@@ -24,7 +25,7 @@ pub(in crate::control) fn lacks_failure_mark(cluster_state: &ClusterState, node:
 pub(super) fn announce_restart(cluster_state: &ClusterState, node: NodeId, grace: Duration, now: Timestamp) -> Decision {
     cluster_state.require_member(node)?;
     if grace > MAX_RESTART_GRACE {
-        return Err(Refusal::Invalid {
+        return Err(ControlRefusal::Invalid {
             reason: format!("the restart takes {} s, longer than {} s", grace.as_secs(), MAX_RESTART_GRACE.as_secs()),
         });
     }
@@ -61,7 +62,7 @@ pub(super) fn expire_restart(cluster_state: &ClusterState, node: NodeId, now: Ti
 }
 
 /// Checks the size of an update without regard to the state.
-pub(in crate::control) fn validate_update(roles: &[RoleSpec], features: &BTreeSet<FeatureName>) -> Result<(), Refusal> {
+pub(in crate::control) fn validate_update(roles: &[RoleSpec], features: &BTreeSet<FeatureName>) -> Result<(), ControlRefusal> {
     validate_roles(roles)?;
     validate_features(features)
 }
@@ -95,7 +96,7 @@ impl ReplicatedState {
         roles: &[RoleSpec],
         voter_eligible: bool,
         features: &BTreeSet<FeatureName>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ControlRefusal> {
         let known = self.cluster_state.require_member(node)?;
         self.admission.fixed_sites.check_update(known, features)?;
         if !voter_eligible && self.cluster_state.raft_members().contains_key(&node) {
@@ -108,10 +109,10 @@ impl ReplicatedState {
 pub(super) fn update_addresses(cluster_state: &ClusterState, node: NodeId, seq: u64, addresses: &[SocketAddr]) -> Decision {
     let known = cluster_state.require_member(node)?;
     if addresses.len() > MAX_ADDRESSES {
-        return Err(Refusal::Invalid { reason: format!("the member has {} addresses, more than {MAX_ADDRESSES}", addresses.len()) });
+        return Err(ControlRefusal::Invalid { reason: format!("the member has {} addresses, more than {MAX_ADDRESSES}", addresses.len()) });
     }
     if seq <= known.address_seq {
-        return Err(Refusal::Outdated);
+        return Err(ControlRefusal::Outdated);
     }
     let member = MemberInfo { addresses: addresses.to_vec(), address_seq: seq, ..known.clone() };
     if member.is_behind_nat() != known.is_behind_nat() {

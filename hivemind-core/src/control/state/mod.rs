@@ -36,11 +36,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::bounded_map::BoundedMap;
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::ids::{ClusterId, Epoch, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
-use crate::wire::command::{Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::ephemeral::refuse_votes;
 use crate::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
@@ -56,10 +56,10 @@ const MAX_OUTCOMES: usize = 2048;
 
 /// The event of a command, or why it is refused. `Ok(None)` means that it has no effect, or only changes a part of the state
 /// that is not published. A refused command changes nothing.
-type Decision = Result<Option<Event>, Refusal>;
+type Decision = Result<Option<Event>, ControlRefusal>;
 
 /// A [`Decision`] whose event can have a detail.
-type DetailedDecision = Result<Option<DecidedEvent>, Refusal>;
+type DetailedDecision = Result<Option<DecidedEvent>, ControlRefusal>;
 
 /// What a command adds to the event log.
 struct DecidedEvent {
@@ -82,7 +82,7 @@ pub(crate) struct ReplicatedState {
     pub(crate) admission: AdmissionState,
     /// The time of the last command by the log clock.
     pub(crate) log_time: Timestamp,
-    pub(crate) recent_outcomes: BoundedMap<ProposalId, Outcome, MAX_OUTCOMES>,
+    pub(crate) recent_outcomes: BoundedMap<ProposalId, ControlOutcome, MAX_OUTCOMES>,
     pub(crate) voters: VoterState,
     /// The time at which the current CA replaced the former one.
     pub(crate) ca_changed_at: Timestamp,
@@ -214,7 +214,7 @@ impl ReplicatedState {
             }
             ControlOperation::ReleaseFeature { feature } => credentials::revoke(cluster_state, feature_hold::id(feature)),
             ControlOperation::TransferLeadership { .. } => {
-                Err(Refusal::Invalid { reason: "a leadership transfer is not applied from the log".into() })
+                Err(ControlRefusal::Invalid { reason: "a leadership transfer is not applied from the log".into() })
             }
             _ => unreachable!("each operation has an arm"),
         };

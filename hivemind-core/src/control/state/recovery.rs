@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::stored_events::StoredEvents;
 use super::{ReplicatedState, features};
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{GroupId, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
 use crate::wire::access::{EnrollmentInfo, NodePermissions};
 use crate::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
-use crate::wire::command::Refusal;
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -23,18 +23,18 @@ impl ReplicatedState {
     /// that replaces it. `copied` are the regions of which the node has the data in the backup.
     ///
     /// # Errors
-    /// [`Refusal::MissingFeatures`]: the program of the new voter is too old. [`Refusal::StillMember`]: its key is not new.
-    /// [`Refusal::Invalid`]: the list of revoked keys is full.
+    /// [`ControlRefusal::MissingFeatures`]: the program of the new voter is too old. [`ControlRefusal::StillMember`]: its key is not new.
+    /// [`ControlRefusal::Invalid`]: the list of revoked keys is full.
     pub(crate) fn restore(
         mut self,
         voter: MemberInfo,
         now: Timestamp,
         recovery: SignedRecovery,
         (new_ca, copied): (Option<(CertificateBytes, NextCa)>, &[GroupId]),
-    ) -> Result<(NodeId, ReplicatedState), Refusal> {
+    ) -> Result<(NodeId, ReplicatedState), ControlRefusal> {
         features::require_enabled(&self.cluster_state, &voter.features)?;
         if let Some(member) = self.cluster_state.member_by_key(&voter.key) {
-            return Err(Refusal::StillMember { node: member.node });
+            return Err(ControlRefusal::StillMember { node: member.node });
         }
         let former = self.cluster_state.member_by_name(&voter.name).map(|member| (member.node, member.key));
         if let Some(key) = self.admission.enrolled_keys.owner(&voter.name).or(former.map(|(_, key)| key)) {

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{GroupId, NodeId};
-use crate::wire::command::Refusal;
 use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::{FeatureName, SITES};
 use crate::wire::member_info::MemberInfo;
@@ -17,16 +17,16 @@ use crate::wire::site::SiteName;
 
 pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8) -> Decision {
     if name.is_global() || cluster_state.region(name).is_some() {
-        return Err(Refusal::RegionExists { name: name.clone() });
+        return Err(ControlRefusal::RegionExists { name: name.clone() });
     }
     if !is_valid_size(voters) {
-        return Err(Refusal::RegionSize);
+        return Err(ControlRefusal::RegionSize);
     }
     change(cluster_state, new_group(cluster_state)?, new_region(cluster_state, name.clone(), voters)?)
 }
 
 /// A region without voters.
-fn new_region(cluster_state: &ClusterState, name: RegionName, size: u8) -> Result<RegionInfo, Refusal> {
+fn new_region(cluster_state: &ClusterState, name: RegionName, size: u8) -> Result<RegionInfo, ControlRefusal> {
     if cluster_state.regions().len() >= MAX_REGIONS {
         return invalid(format!("there are already {MAX_REGIONS} regions; delete one first"));
     }
@@ -39,7 +39,7 @@ pub(super) fn delete(cluster_state: &ClusterState, name: &RegionName) -> Decisio
     if name.is_global() {
         return invalid("the region global cannot be deleted; delete its streams".into());
     }
-    let (group, region) = cluster_state.region(name).ok_or(Refusal::NoSuchRegion)?;
+    let (group, region) = cluster_state.region(name).ok_or(ControlRefusal::NoSuchRegion)?;
     Ok(Some(Event::RegionDeleted { group, name: name.clone(), members: region.members().collect() }))
 }
 
@@ -54,12 +54,12 @@ pub(super) fn set_leader_site(cluster_state: &ClusterState, region: &RegionName,
 }
 
 pub(super) fn set_voters(cluster_state: &ClusterState, group: GroupId, voters: &BTreeSet<NodeId>) -> Decision {
-    let region = cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?;
+    let region = cluster_state.regions().get(&group).ok_or(ControlRefusal::NoSuchRegion)?;
     if voters.is_empty() || *voters == region.voters {
         return Ok(None);
     }
     if let Some(&node) = voters.iter().find(|node| !cluster_state.is_member(**node)) {
-        return Err(Refusal::NotAMember { node });
+        return Err(ControlRefusal::NotAMember { node });
     }
     let leaving: BTreeSet<NodeId> = region.members().filter(|node| !voters.contains(node)).collect();
     if leaving.len() > MAX_LEAVING {
@@ -71,7 +71,7 @@ pub(super) fn set_voters(cluster_state: &ClusterState, group: GroupId, voters: &
 
 /// The Raft group has these voters and no others.
 pub(super) fn confirm_voters(cluster_state: &ClusterState, node: NodeId, group: GroupId, voters: &BTreeSet<NodeId>) -> Decision {
-    let region = cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?;
+    let region = cluster_state.regions().get(&group).ok_or(ControlRefusal::NoSuchRegion)?;
     if !region.has_member(node) {
         return invalid(format!("{node} is not a voter of the region {}", region.name));
     }
@@ -84,7 +84,7 @@ pub(super) fn confirm_voters(cluster_state: &ClusterState, node: NodeId, group: 
 /// Continues a region with the copy of `node`, as a new Raft group. The voters of the former group stop when they learn of it.
 pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId) -> Decision {
     cluster_state.require_member(node)?;
-    let region = cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?;
+    let region = cluster_state.regions().get(&group).ok_or(ControlRefusal::NoSuchRegion)?;
     if !cluster_state.may_recover_region(node, region) {
         return invalid(format!("{node} is not a voter of the region {}", region.name));
     }
@@ -113,7 +113,7 @@ pub(super) fn continue_with_copy(
     cluster_state.require_member(node)?;
     let known = cluster_state.region(&name);
     if known.map(|(group, _)| group) != replaces {
-        return Err(Refusal::Outdated);
+        return Err(ControlRefusal::Outdated);
     }
     if !cluster_state.may_have_region(node, &name) {
         return invalid(format!("{node} does not take part in the region {name}"));
@@ -133,7 +133,7 @@ pub(super) fn adopt(
 ) -> Decision {
     cluster_state.require_member(node)?;
     if !cluster_state.may_adopt_region(node, &name, group) || !reported.contains(&node) {
-        return Err(Refusal::Outdated);
+        return Err(ControlRefusal::Outdated);
     }
     let voters: BTreeSet<NodeId> = reported.iter().copied().filter(|voter| cluster_state.is_member(*voter)).collect();
     let region = match cluster_state.region(&name) {
@@ -160,16 +160,16 @@ impl ReplicatedState {
     }
 
     /// Continues a region with the copy that `node` has from a backup, even if its voters run.
-    pub(crate) fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), Refusal> {
-        let region = self.cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?.clone();
+    pub(crate) fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), ControlRefusal> {
+        let region = self.cluster_state.regions().get(&group).ok_or(ControlRefusal::NoSuchRegion)?.clone();
         let event = change(&self.cluster_state, new_group(&self.cluster_state)?, with_sole_voter(region, node, group))?;
         event.iter().for_each(|event| drop(self.append_event(event)));
         Ok(())
     }
 }
 
-fn new_group(cluster_state: &ClusterState) -> Result<GroupId, Refusal> {
-    cluster_state.next_region().ok_or_else(|| Refusal::Invalid { reason: "the cluster has created too many regions".into() })
+fn new_group(cluster_state: &ClusterState) -> Result<GroupId, ControlRefusal> {
+    cluster_state.next_region().ok_or_else(|| ControlRefusal::Invalid { reason: "the cluster has created too many regions".into() })
 }
 
 fn change(cluster_state: &ClusterState, group: GroupId, region: RegionInfo) -> Decision {
@@ -182,6 +182,6 @@ fn change(cluster_state: &ClusterState, group: GroupId, region: RegionInfo) -> D
     Ok(Some(Event::RegionChanged { group, region, members }))
 }
 
-fn invalid<T>(reason: String) -> Result<T, Refusal> {
-    Err(Refusal::Invalid { reason })
+fn invalid<T>(reason: String) -> Result<T, ControlRefusal> {
+    Err(ControlRefusal::Invalid { reason })
 }

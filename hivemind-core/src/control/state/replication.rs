@@ -4,22 +4,24 @@ use hivemind_records::store::ReadError;
 
 use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
-use crate::message::{GroupMessage, Message};
+use crate::message::GroupMessage;
+use crate::node_message::NodeMessage;
 use crate::raft::configuration::{Configuration, VotingChange};
 use crate::raft::{NotApplied, SnapshotError, StateMachine};
 use crate::time::Timestamp;
-use crate::wire::command::{Outcome, Proposal, Refusal};
+use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Event, LogEvent};
 
 impl ReplicatedState {
     /// See [`StateMachine::apply`]. This state has no files, so it cannot fail.
-    pub(crate) fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> (Vec<LogEvent>, Outcome) {
+    pub(crate) fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> (Vec<LogEvent>, ControlOutcome) {
         if self.apply_converted(proposal, keys) {
-            return (Vec::new(), Outcome::OutcomeUnknown);
+            return (Vec::new(), ControlOutcome::OutcomeUnknown);
         }
         if let Some(known) = self.recent_outcomes.get(&proposal.id) {
             return (Vec::new(), known.clone());
@@ -28,9 +30,9 @@ impl ReplicatedState {
         let (events, outcome) = match self.decide(&proposal.command, keys) {
             Ok(decided) => {
                 let events = decided.map(|decided| self.commit_decided(decided)).unwrap_or_default();
-                (events, Outcome::Committed { position: self.cluster_state.position() })
+                (events, ControlOutcome::Committed { position: self.cluster_state.position() })
             }
-            Err(refusal) => (Vec::new(), Outcome::Refused(refusal)),
+            Err(refusal) => (Vec::new(), ControlOutcome::Refused(refusal)),
         };
         self.recent_outcomes.insert(proposal.id, outcome.clone());
         (events, outcome)
@@ -39,7 +41,7 @@ impl ReplicatedState {
 
 impl StateMachine for ReplicatedState {
     type Command = ControlOperation;
-    type Outcome = Outcome;
+    type Outcome = ControlOutcome;
     type Event = LogEvent;
     type Encoder = StateEncoder;
 
@@ -49,11 +51,11 @@ impl StateMachine for ReplicatedState {
     const MAX_SNAPSHOT_BYTES: usize = snapshot_format::MAX_BYTES;
     const HAS_LARGE_STATE: bool = false;
 
-    fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> Result<(Vec<LogEvent>, Outcome), ReadError> {
+    fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> Result<(Vec<LogEvent>, ControlOutcome), ReadError> {
         Ok(ReplicatedState::apply(self, proposal, keys))
     }
 
-    fn known_outcome(&self, id: ProposalId, _command: Option<&ControlOperation>) -> Option<Outcome> {
+    fn known_outcome(&self, id: ProposalId, _command: Option<&ControlOperation>) -> Option<ControlOutcome> {
         self.recent_outcomes.get(&id).cloned()
     }
 
@@ -96,8 +98,8 @@ impl StateMachine for ReplicatedState {
         snapshot_format::decode(bytes)
     }
 
-    fn wrap(_group: GroupId, channel: Channel, message: GroupMessage<ControlOperation, Outcome>) -> (Channel, Message) {
-        (channel, Message::control(message))
+    fn wrap(_group: GroupId, channel: Channel, message: GroupMessage<ControlOperation, ControlOutcome>) -> (Channel, NodeMessage) {
+        (channel, NodeMessage::Control(message))
     }
 }
 
@@ -108,15 +110,15 @@ impl ReplicatedState {
     }
 }
 
-impl From<NotApplied> for Outcome {
-    fn from(reason: NotApplied) -> Outcome {
+impl From<NotApplied> for ControlOutcome {
+    fn from(reason: NotApplied) -> ControlOutcome {
         match reason {
-            NotApplied::NoLeader => Outcome::Refused(Refusal::Degraded),
-            NotApplied::Busy => Outcome::Refused(Refusal::Busy),
+            NotApplied::NoLeader => ControlOutcome::Refused(ControlRefusal::Degraded),
+            NotApplied::Busy => ControlOutcome::Refused(ControlRefusal::Busy),
             NotApplied::TooLarge { bytes, limit } => {
-                Outcome::Refused(Refusal::Invalid { reason: format!("the command has {bytes} bytes, more than {limit}") })
+                ControlOutcome::Refused(ControlRefusal::Invalid { reason: format!("the command has {bytes} bytes, more than {limit}") })
             }
-            NotApplied::Unknown => Outcome::OutcomeUnknown,
+            NotApplied::Unknown => ControlOutcome::OutcomeUnknown,
         }
     }
 }

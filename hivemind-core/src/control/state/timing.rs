@@ -2,15 +2,15 @@
 
 use super::{DecidedEvent, DetailedDecision};
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{Index, NodeId};
-use crate::wire::command::Refusal;
 use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::{FeatureName, TIMING};
 use crate::wire::timing::{Reboot, Timing};
 
 pub(super) fn set(cluster_state: &ClusterState, timing: Timing) -> DetailedDecision {
     cluster_state.require_feature(Some(TIMING))?;
-    timing.check().map_err(|error| Refusal::Invalid { reason: error.to_string() })?;
+    timing.check().map_err(|error| ControlRefusal::Invalid { reason: error.to_string() })?;
     if cluster_state.timing() == Some(timing) {
         return Ok(None);
     }

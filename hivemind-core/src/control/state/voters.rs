@@ -16,9 +16,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Decision;
 use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeId, PublicKey};
 use crate::raft::configuration::{Configuration, VotingChange};
-use crate::wire::command::{Refusal, VoterOverride};
+use crate::wire::command::VoterOverride;
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
@@ -48,7 +49,7 @@ pub(crate) struct JointChange {
 impl VoterState {
     pub(super) fn add(&mut self, node: NodeId, cluster_state: &ClusterState) -> Decision {
         if !cluster_state.require_member(node)?.voter_eligible {
-            return Err(Refusal::NotEligible { node });
+            return Err(ControlRefusal::NotEligible { node });
         }
         self.set_override(node, VoterOverride::Always, cluster_state)
     }
@@ -56,25 +57,25 @@ impl VoterState {
     pub(super) fn remove(&mut self, node: NodeId, cluster_state: &ClusterState) -> Decision {
         cluster_state.require_member(node)?;
         if !cluster_state.raft_members().contains_key(&node) {
-            return Err(Refusal::NotVoting { node });
+            return Err(ControlRefusal::NotVoting { node });
         }
         self.require_another(node, cluster_state)?;
         self.set_override(node, VoterOverride::Never, cluster_state)
     }
 
     /// Refuses to remove the only member that may vote.
-    pub(super) fn require_another(&self, node: NodeId, cluster_state: &ClusterState) -> Result<(), Refusal> {
+    pub(super) fn require_another(&self, node: NodeId, cluster_state: &ClusterState) -> Result<(), ControlRefusal> {
         let may_vote = |member: &MemberInfo| member.voter_eligible || cluster_state.is_voter(member.node);
         let mut others = cluster_state.members().values().filter(|member| member.node != node && may_vote(member));
         let is_last = others.all(|member| self.override_of(member.node, cluster_state) == Some(VoterOverride::Never));
-        if is_last { Err(Refusal::LastVoter { node }) } else { Ok(()) }
+        if is_last { Err(ControlRefusal::LastVoter { node }) } else { Ok(()) }
     }
 
     fn set_override(&mut self, node: NodeId, decision: VoterOverride, cluster_state: &ClusterState) -> Decision {
         let key = cluster_state.require_member(node)?.key;
         if self.overrides.len() >= MAX_OVERRIDES && !self.overrides.contains_key(&key) {
             let reason = format!("there are already {MAX_OVERRIDES} decisions about voters; remove members that have one first");
-            return Err(Refusal::Invalid { reason });
+            return Err(ControlRefusal::Invalid { reason });
         }
         self.overrides.insert(key, decision);
         Ok(None)

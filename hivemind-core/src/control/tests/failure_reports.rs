@@ -442,7 +442,7 @@ fn refused_removals_do_not_count_toward_the_limit() {
         assert!(reports.may_propose(V4, &settings));
         let id = ProposalId { node: V1, boot: BootNonce::new(1, 1), counter };
         reports.propose(V4, id, Time::ZERO);
-        reports.proposal_decided(id, &Outcome::Refused(Refusal::Busy));
+        reports.proposal_decided(id, &Outcome::Refused(Refusal::Busy).into());
     }
 }
 

@@ -48,7 +48,7 @@ impl StateHarness {
 
     fn take(&mut self, proposal: &Proposal<ControlOperation>) -> (Option<Event>, Outcome) {
         let (events, outcome) = self.replicated.apply(proposal, &FakeKeys(PublicKey([1; 32])));
-        (events.first().map(|logged| logged.event().unwrap()), outcome)
+        (events.first().map(|logged| logged.event().unwrap()), outcome.into())
     }
 
     fn apply(&mut self, command: Command) -> (Option<Event>, Outcome) {

@@ -7,6 +7,7 @@ use crate::fixture::{FakeKeys, TestContext, bootstrap, id, joined, member, voter
 use crate::frame::Header;
 use crate::ids::NeighborhoodId;
 use crate::keys::Keys;
+use crate::message::Message;
 use crate::wire::event::VotingStatus;
 
 pub(super) fn no_peers() -> GossipPeers {

@@ -9,6 +9,7 @@ use crate::events::*;
 use crate::fixture::{FakeKeys, TestContext, cluster, id, joined};
 use crate::ids::{BootNonce, Digest256, PublicKey};
 use crate::keys::{Keys, Signature};
+use crate::message::Message;
 
 struct CountingKeys {
     keys: FakeKeys,

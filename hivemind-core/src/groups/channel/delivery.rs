@@ -13,10 +13,10 @@
 
 use std::time::Duration;
 
-use super::message::{Lane, Status};
 use crate::context::Context;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
+use crate::node_message::channel::{Lane, Status};
 use crate::raft::client::{ELECTION_DELAY, response_time};
 use crate::time::Time;
 

@@ -8,8 +8,8 @@
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::batch::{Head, Outcomes, SenderId};
 use crate::ids::Index;
+use crate::node_message::batch::{Head, Outcomes, SenderId};
 use crate::wire::imbl_serde;
 
 /// The maximum number of senders. Each start of a node that writes adds one. The longest idle senders are forgotten.

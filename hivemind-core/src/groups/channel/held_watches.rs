@@ -9,10 +9,11 @@ use std::time::Duration;
 use hivemind_records::query_queue::QUERY_WAIT;
 use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery};
 
-use super::message::{ChannelMessage as _, Lane, Response, Status};
+use super::message::ChannelMessage as _;
 use crate::context::Context;
 use crate::ids::{GroupId, ProposalId};
 use crate::message::GroupRequest;
+use crate::node_message::channel::{Lane, Response, Status};
 use crate::raft::client::NextCheck;
 use crate::time::Time;
 use crate::wire::codec;

@@ -8,12 +8,10 @@
 //! | the node that asks | [`Writes`] | [`Reads`] |
 //! | the voters | [`DuplicateFilter`] | [`Readers`], [`HeldWatches`] |
 
-mod batch;
 mod delivery;
 mod duplicates;
 mod gathering;
 mod held_watches;
-mod items;
 mod message;
 mod readers;
 mod reads;
@@ -23,12 +21,14 @@ mod voter_choice;
 mod watches;
 mod writes;
 
-pub(super) use batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, Outcomes};
+pub(super) use crate::node_message::batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, Outcomes};
+pub(super) use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response, Status};
+pub(super) use crate::node_message::items::{Item, ItemWriter};
 pub(super) use delivery::MAX_REQUEST_TIME;
 pub(super) use duplicates::{DuplicateFilter, Seen};
 pub(super) use held_watches::HeldWatches;
-pub(super) use items::{Item, ItemWriter};
-pub(super) use message::{BatchInquiry, BatchMessage, ChannelMessage, Incoming, Lane, Query, Request, Response, Status, wrap};
+pub(crate) use message::Incoming;
+pub(super) use message::{BatchMessage, ChannelMessage, wrap};
 pub(super) use readers::Readers;
 pub(super) use reads::{ReadOutput, Reads};
 pub(super) use voter_choice::{VoterChoice, Voters};

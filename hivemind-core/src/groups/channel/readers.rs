@@ -17,11 +17,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::message::{ChannelMessage as _, Lane, Query, Response, Status, take_frame};
+use super::message::{ChannelMessage as _, take_frame};
 use crate::context::Context;
 use crate::frame::BULK_BYTES;
 use crate::ids::{GroupId, ProposalId};
 use crate::message::GroupRequest;
+use crate::node_message::channel::{Lane, Query, Response, Status};
 use crate::time::Time;
 use crate::wire::codec;
 

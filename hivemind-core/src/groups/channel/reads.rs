@@ -13,13 +13,15 @@ use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::delivery::{Delivery, Finding, Step};
 use super::gathering::Gathering;
-use super::message::{ChannelMessage as _, Lane, MAX_INQUIRED, Query, Request, Status, own_id, take_frame};
+use super::message::{ChannelMessage as _, MAX_INQUIRED, own_id, take_frame};
 use super::voter_choice::Voters;
 use super::watches::{WatchOutput, Watches};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId, RequestId};
-use crate::message::{GroupMessage, Message};
+use crate::message::GroupMessage;
+use crate::node_message::NodeMessage;
+use crate::node_message::channel::{Lane, Query, Request, Status};
 use crate::raft::client::NextCheck;
 use crate::time::Time;
 use crate::wire::codec;
@@ -190,7 +192,7 @@ impl Reads {
         if !voters.have_channel {
             for (number, Query { request, is_linearizable }) in queries {
                 let message = GroupMessage::Query { id: own_id(number, ctx), query: request, is_linearizable };
-                ctx.send(voter, Channel::Ordered, Message::Group { group: voters.group, message });
+                ctx.transmit(voter, Channel::Ordered, NodeMessage::Group { group: voters.group, message });
             }
             return;
         }

@@ -3,12 +3,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_types::testing::Format;
 
-use super::batch::SenderId;
 use super::gathering::Gathering;
 use super::*;
 use crate::fixture::TestContext;
-use crate::ids::{GroupId, Index};
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest, Message};
+use crate::ids::Index;
+use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
+use crate::node_message::batch::SenderId;
 use crate::time::Time;
 use crate::wire::codec;
 
@@ -62,8 +62,7 @@ fn a_compressed_batch_arrives_whole_or_is_invalid() {
     let decode = |bytes| {
         let asker = message::own_id(0, &TestContext::new(1).ctx());
         let request = Request::Compressed { number, batch: compressed.clone(), bytes };
-        let (_, Message::Group { message, .. }) = request.to_message(GroupId(1), asker) else { panic!("not for a group") };
-        Incoming::decode(message)
+        Incoming::Request(asker, request).checked()
     };
     assert!(matches!(decode(bytes), Ok(Incoming::Replica(GroupMessage::Forward(proposal))) if proposal.command == batch));
     assert!([bytes - 1, bytes + 1, usize::MAX].into_iter().all(|wrong| decode(wrong).is_err()));

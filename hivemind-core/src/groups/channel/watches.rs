@@ -13,11 +13,12 @@ use bytes::Bytes;
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::held_watches::{WATCH_TIME, next_wait};
-use super::message::{ChannelMessage as _, Lane, MAX_INQUIRED, Request, Status, own_id};
+use super::message::{ChannelMessage as _, MAX_INQUIRED, own_id};
 use super::voter_choice::Voters;
 use crate::context::Context;
 use crate::ids::{NodeId, RequestId};
 use crate::message::GroupRequest;
+use crate::node_message::channel::{Lane, Request, Status};
 use crate::raft::client::{NextCheck, response_time};
 use crate::time::Time;
 use crate::wire::codec;

@@ -12,17 +12,18 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use super::batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, MAX_COMMANDS, MAX_OPEN_BATCHES, Outcomes, SenderId};
 use super::delivery::{Delivery, Finding, Step};
 use super::gathering::Gathering;
-use super::items::{ITEM_OVERHEAD, ItemWriter};
-use super::message::{BatchInquiry, ChannelMessage as _, Lane, Request, Status, own_id, wrap};
+use super::message::{ChannelMessage as _, own_id, wrap};
 use super::voter_choice::Voters;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId, RequestId};
 use crate::keys::{self, Purpose};
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
+use crate::node_message::batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, MAX_COMMANDS, MAX_OPEN_BATCHES, Outcomes, SenderId};
+use crate::node_message::channel::{BatchInquiry, Lane, Request, Status};
+use crate::node_message::items::{ITEM_OVERHEAD, ItemWriter};
 use crate::raft::client::NextCheck;
 use crate::time::Time;
 use crate::wire::codec;
@@ -311,7 +312,7 @@ impl Writes {
             compressed.send(voters.group, id, voter, ctx);
         } else {
             let (channel, message) = wrap(voters.group, Channel::Ordered, GroupMessage::Forward(proposal));
-            ctx.send(voter, channel, message);
+            ctx.transmit(voter, channel, message);
         }
     }
 

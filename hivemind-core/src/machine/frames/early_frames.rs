@@ -8,9 +8,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::configs::HASH_TREE_BUCKETS;
-use crate::frame::Frame;
 use crate::ids::PublicKey;
-use crate::message::{ConfigsMessage, ControlMessage, EventsMessage, Message};
+use crate::message::{ConfigsMessage, EventsMessage};
+use crate::node_message::{ControlGroupMessage, NodeFrame, NodeMessage};
 use crate::time::Time;
 
 /// The maximum number of frames. The oldest is dropped first.
@@ -23,7 +23,7 @@ const MAX_AGE: Duration = Duration::from_secs(1);
 pub(crate) struct EarlyFrame {
     pub(crate) peer: PublicKey,
     pub(crate) source: SocketAddr,
-    pub(crate) frame: Frame,
+    pub(crate) frame: NodeFrame,
     received_at: Time,
 }
 
@@ -33,12 +33,12 @@ pub(crate) struct EarlyFrames(VecDeque<EarlyFrame>);
 
 impl EarlyFrames {
     /// Keeps a small request. Drops everything else, because the sender repeats it anyway.
-    pub(crate) fn keep(&mut self, peer: PublicKey, source: SocketAddr, frame: Frame, now: Time) {
+    pub(crate) fn keep(&mut self, peer: PublicKey, source: SocketAddr, frame: NodeFrame, now: Time) {
         match &frame.message {
-            Message::Configs(ConfigsMessage::Compare { buckets, .. }) if buckets.len() > HASH_TREE_BUCKETS => {}
-            Message::Configs(ConfigsMessage::Compare { .. } | ConfigsMessage::SeqRequest)
-            | Message::Events(EventsMessage::Pull { .. })
-            | Message::Control(ControlMessage::ReadIndex { .. }) => self.add(EarlyFrame { peer, source, frame, received_at: now }),
+            NodeMessage::Configs(ConfigsMessage::Compare { buckets, .. }) if buckets.len() > HASH_TREE_BUCKETS => {}
+            NodeMessage::Configs(ConfigsMessage::Compare { .. } | ConfigsMessage::SeqRequest)
+            | NodeMessage::Events(EventsMessage::Pull { .. })
+            | NodeMessage::Control(ControlGroupMessage::ReadIndex { .. }) => self.add(EarlyFrame { peer, source, frame, received_at: now }),
             _ => {}
         }
     }
@@ -78,7 +78,7 @@ mod tests {
             leader_heartbeat: LeaderHeartbeat::default(),
             clock: 0,
         };
-        let frame = Frame { header, message: Message::Configs(ConfigsMessage::SeqRequest) };
+        let frame = NodeFrame { header, message: NodeMessage::Configs(ConfigsMessage::SeqRequest) };
         EarlyFrame { peer: PublicKey([key; 32]), source: SocketAddr::from(([127, 0, 0, 1], 1)), frame, received_at: Time::ZERO }
     }
 

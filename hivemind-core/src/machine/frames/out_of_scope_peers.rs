@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::context::DropReason;
 use crate::ids::{NodeId, PublicKey};
-use crate::message::{AdmissionMessage, MembershipMessage, Message};
+use crate::message::{AdmissionMessage, MembershipMessage};
+use crate::node_message::NodeMessage;
 
 /// The maximum number of remembered peers. The oldest is forgotten first.
 const MAX_PEERS: usize = 256;
@@ -26,7 +27,7 @@ impl OutOfScopePeers {
     ///
     /// # Errors
     /// The reason why the frame must be dropped.
-    pub(super) fn check(&mut self, peer: PublicKey, node: NodeId, message: &Message, has_other_id: bool) -> Result<(), DropReason> {
+    pub(super) fn check(&mut self, peer: PublicKey, node: NodeId, message: &NodeMessage, has_other_id: bool) -> Result<(), DropReason> {
         if !needs_no_trust(message) {
             return Err(DropReason::OutOfScope);
         }
@@ -61,17 +62,28 @@ impl OutOfScopePeers {
 }
 
 /// Whether a message is harmless if its sender lies: events, which voters sign, and requests and hints.
-fn needs_no_trust(message: &Message) -> bool {
+fn needs_no_trust(message: &NodeMessage) -> bool {
     match message {
-        Message::Admission(AdmissionMessage::Resume { .. } | AdmissionMessage::ResumeResponse { .. }) | Message::Events(_) => true,
-        Message::Membership(
+        NodeMessage::Admission(AdmissionMessage::Resume { .. } | AdmissionMessage::ResumeResponse { .. }) | NodeMessage::Events(_) => true,
+        NodeMessage::Membership(
             MembershipMessage::Ping { .. }
             | MembershipMessage::Pong { .. }
             | MembershipMessage::PeerSample { .. }
             // The sender was a neighbor until now, and does not know about the change yet.
             | MembershipMessage::Swim { .. },
         ) => true,
-        Message::Admission(_) | Message::Membership(_) | Message::Control(_) | Message::Configs(_) | Message::Problems(_) | Message::Runs(_) | Message::Group { .. } => false,
+        // A subscriber asks members of all neighborhoods for their verdicts. Other messages count only from a known member.
+        NodeMessage::Site(_) => true,
+        NodeMessage::Admission(_)
+        | NodeMessage::Membership(_)
+        | NodeMessage::Control(_)
+        | NodeMessage::Configs(_)
+        | NodeMessage::Problems(_)
+        | NodeMessage::Runs(_)
+        | NodeMessage::Group { .. }
+        | NodeMessage::Peer { .. }
+        | NodeMessage::Request { .. }
+        | NodeMessage::Response { .. } => false,
     }
 }
 

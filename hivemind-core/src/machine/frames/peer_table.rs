@@ -13,7 +13,7 @@ use crate::frame::Header;
 use crate::ids::{NodeId, PublicKey};
 use crate::machine::interface::effect::Destination;
 use crate::membership::Membership;
-use crate::message::Message;
+use crate::node_message::NodeMessage;
 use crate::time::Time;
 
 /// A refused copy of a data folder stays a problem for this time. It has stopped, but may be started again.
@@ -68,7 +68,7 @@ impl PeerTable {
         peer: PublicKey,
         source: SocketAddr,
         header: &Header,
-        message: &Message,
+        message: &NodeMessage,
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Result<Sender, DropReason> {

@@ -5,12 +5,13 @@ use std::net::SocketAddr;
 
 use super::peer_table::Sender;
 use crate::context::{Context, DropReason, Recipient};
-use crate::frame::{Channel, Frame, Header};
+use crate::frame::{Channel, Header};
 use crate::ids::{NodeId, PublicKey};
 use crate::injected_bug::InjectedBug;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase};
-use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage, Message};
+use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage};
+use crate::node_message::{NodeFrame, NodeMessage};
 use crate::storage::Identity;
 use crate::wire::control_operation::ControlOperation;
 
@@ -19,8 +20,8 @@ impl Machine {
     ///
     /// # Errors
     /// The reason why the frame was dropped.
-    pub(crate) fn handle_frame(&mut self, peer: PublicKey, source: SocketAddr, frame: Frame) -> Result<(), DropReason> {
-        if let Message::Admission(AdmissionMessage::NewGeneration(recovery)) = frame.message {
+    pub(crate) fn handle_frame(&mut self, peer: PublicKey, source: SocketAddr, frame: NodeFrame) -> Result<(), DropReason> {
+        if let NodeMessage::Admission(AdmissionMessage::NewGeneration(recovery)) = frame.message {
             return self.handle_new_generation(peer, *recovery);
         }
         if let Err(reason) = check_cluster(self.identity.as_ref(), &frame)
@@ -31,10 +32,10 @@ impl Machine {
             }
             return Err(reason);
         }
-        let Frame { header, message } = frame;
+        let NodeFrame { header, message } = frame;
         // These messages come from or go to nodes that are not members yet.
         match message {
-            Message::Admission(AdmissionMessage::Join(join)) => {
+            NodeMessage::Admission(AdmissionMessage::Join(join)) => {
                 let is_granted = self.control.as_ref().and_then(|control| control.granted_node(peer, join.request.nonce)).is_some();
                 let can_propose = self.phase == Phase::Member && !self.condition_monitor.condition().degraded;
                 let log = self.event_log.as_mut().filter(|_| can_propose);
@@ -44,11 +45,11 @@ impl Machine {
                 }
                 return Ok(());
             }
-            Message::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset }) => {
+            NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset }) => {
                 let Some(log) = self.event_log.as_mut().filter(|_| self.phase == Phase::Member) else { return Ok(()) };
                 return self.admission.handle_chunk_request(peer, position, offset, log, &mut context!(self));
             }
-            Message::Admission(
+            NodeMessage::Admission(
                 AdmissionMessage::Granted { .. }
                 | AdmissionMessage::Refused { .. }
                 | AdmissionMessage::RetryLater { .. }
@@ -69,13 +70,13 @@ impl Machine {
             // If the sender answers a ping, its join was committed, but it has not received the grant yet. Its key
             // identifies the member.
             let member = cluster_state.member_by_key(&peer).map(|member| member.node);
-            let member = member.filter(|_| matches!(message, Message::Membership(MembershipMessage::Pong { .. })));
+            let member = member.filter(|_| matches!(message, NodeMessage::Membership(MembershipMessage::Pong { .. })));
             self.record_frame(member.ok_or(DropReason::NotAMember)?, true);
             return Ok(());
         }
         let sender = self.peers.identify(peer, source, &header, &message, cluster_state, &mut context!(self))?;
         // The event log believes only the voters that it knows, and all of them may be gone.
-        if matches!(message, Message::Events(EventsMessage::Compacted { floor }) if floor > log.position().index.next())
+        if matches!(message, NodeMessage::Events(EventsMessage::Compacted { floor }) if floor > log.position().index.next())
             && self.phase == Phase::Member
             && self.admission.on_events_compacted(peer, &own_membership!(self), &mut context!(self))
         {
@@ -83,7 +84,7 @@ impl Machine {
             return Ok(());
         }
         match sender {
-            Sender::Unknown => return self.handle_frame_of_unknown_sender(peer, source, Frame { header, message }),
+            Sender::Unknown => return self.handle_frame_of_unknown_sender(peer, source, NodeFrame { header, message }),
             // If another process uses the id and key of this node, other members decide which one keeps them.
             Sender::ThisNode => return Ok(()),
             Sender::Member if cluster_state.is_voter(header.from) => self.admission.on_voter_frame(),
@@ -97,12 +98,12 @@ impl Machine {
 
     /// Handles a frame while this node knows no members, because its cache was lost. It accepts only pings and what
     /// it asked for.
-    fn handle_frame_without_cluster_state(&mut self, peer: PublicKey, header: &Header, message: Message) -> Result<(), DropReason> {
+    fn handle_frame_without_cluster_state(&mut self, peer: PublicKey, header: &Header, message: NodeMessage) -> Result<(), DropReason> {
         match message {
-            Message::Admission(AdmissionMessage::ResumeResponse { .. }) | Message::Events(EventsMessage::Snapshot(_)) => {
+            NodeMessage::Admission(AdmissionMessage::ResumeResponse { .. }) | NodeMessage::Events(EventsMessage::Snapshot(_)) => {
                 self.handle_admission_answer(peer, header, message);
             }
-            Message::Membership(MembershipMessage::Ping { token }) => answer_ping(peer, token, &mut context!(self)),
+            NodeMessage::Membership(MembershipMessage::Ping { token }) => answer_ping(peer, token, &mut context!(self)),
             _ => {
                 return Err(DropReason::NotAMember);
             }
@@ -115,13 +116,13 @@ impl Machine {
     /// If the sender has newer events, it may have joined since. Otherwise its membership has ended, and it is
     /// notified. Snapshots and responses are accepted from any sender: all members that this node knew may have joined again
     /// under new ids.
-    fn handle_frame_of_unknown_sender(&mut self, peer: PublicKey, source: SocketAddr, frame: Frame) -> Result<(), DropReason> {
-        let Frame { header, message } = frame;
+    fn handle_frame_of_unknown_sender(&mut self, peer: PublicKey, source: SocketAddr, frame: NodeFrame) -> Result<(), DropReason> {
+        let NodeFrame { header, message } = frame;
         let is_member = self.phase == Phase::Member;
         let has_lost_leader = is_member && self.condition_monitor.condition().degraded;
         let is_awaited = match &message {
-            Message::Events(EventsMessage::Snapshot(_)) => is_member || self.phase == Phase::Resyncing,
-            Message::Admission(AdmissionMessage::ResumeResponse { .. }) => true,
+            NodeMessage::Events(EventsMessage::Snapshot(_)) => is_member || self.phase == Phase::Resyncing,
+            NodeMessage::Admission(AdmissionMessage::ResumeResponse { .. }) => true,
             _ => false,
         };
         if is_awaited {
@@ -136,7 +137,7 @@ impl Machine {
             return Err(DropReason::NotAMember);
         }
         // This node cannot verify the response to its pull, because the voters that it knows are outdated.
-        if matches!(message, Message::Events(EventsMessage::PullResponse(_) | EventsMessage::Compacted { .. })) && has_lost_leader {
+        if matches!(message, NodeMessage::Events(EventsMessage::PullResponse(_) | EventsMessage::Compacted { .. })) && has_lost_leader {
             self.start_resync_for(header.from);
             return Ok(());
         }
@@ -144,26 +145,26 @@ impl Machine {
             log.on_peer_position(header.from, header.index, header.chain, &mut context!(self));
         }
         match message {
-            Message::Membership(MembershipMessage::Ping { token }) => answer_ping(peer, token, &mut context!(self)),
+            NodeMessage::Membership(MembershipMessage::Ping { token }) => answer_ping(peer, token, &mut context!(self)),
             // The config is kept until it can be verified.
-            Message::Configs(ConfigsMessage::Offer { ref entry, .. }) if entry.member == header.from && is_member => {
+            NodeMessage::Configs(ConfigsMessage::Offer { ref entry, .. }) if entry.member == header.from && is_member => {
                 return self.dispatch(header.from, message);
             }
-            message => self.early_frames.keep(peer, source, Frame { header, message }, self.now.time),
+            message => self.early_frames.keep(peer, source, NodeFrame { header, message }, self.now.time),
         }
         Ok(())
     }
 
     /// Handles a frame whose sender is a member.
-    fn handle_member_frame(&mut self, peer: PublicKey, header: Header, message: Message) -> Result<(), DropReason> {
+    fn handle_member_frame(&mut self, peer: PublicKey, header: Header, message: NodeMessage) -> Result<(), DropReason> {
         self.on_leader_heartbeat(header.leader_heartbeat, Some(header.from));
-        self.record_frame(header.from, matches!(message, Message::Membership(MembershipMessage::Pong { .. })));
+        self.record_frame(header.from, matches!(message, NodeMessage::Membership(MembershipMessage::Pong { .. })));
         self.clocks.on_frame(header.from, header.clock, self.now.time);
         let state = self.event_log.as_ref().map(|log| log.cluster_state());
         self.confirmations.on_frame(&header, state, &mut self.effects, &context!(self));
         let is_member = self.phase == Phase::Member;
         let Some(log) = &mut self.event_log else { return Ok(()) };
-        if let Message::Membership(MembershipMessage::Pong { token }) = message {
+        if let NodeMessage::Membership(MembershipMessage::Pong { token }) = message {
             self.sites.handle_pong(header.from, token, log.cluster_state(), &context!(self));
         }
         // The events that the sender lacks were compacted, so it must resync. Its other messages may follow from an
@@ -172,28 +173,28 @@ impl Machine {
             && header.epoch.number < log.cluster_state().epoch().number
             && header.index.next() < log.cluster_state().floor();
         match message {
-            Message::Admission(AdmissionMessage::Resume { position }) if is_member => {
+            NodeMessage::Admission(AdmissionMessage::Resume { position }) if is_member => {
                 self.admission.handle_resume_request(header.from, peer, position, log, &mut context!(self));
             }
-            Message::Admission(AdmissionMessage::Resume { .. }) => {}
-            message @ (Message::Admission(_) | Message::Events(EventsMessage::Snapshot(_))) => {
+            NodeMessage::Admission(AdmissionMessage::Resume { .. }) => {}
+            message @ (NodeMessage::Admission(_) | NodeMessage::Events(EventsMessage::Snapshot(_))) => {
                 self.handle_admission_answer(peer, &header, message);
             }
-            Message::Events(EventsMessage::ResyncRequest) if is_member => {
+            NodeMessage::Events(EventsMessage::ResyncRequest) if is_member => {
                 self.admission.handle_resync_request(header.from, peer, log, &mut context!(self));
             }
-            Message::Events(EventsMessage::ResyncRequest) => {}
+            NodeMessage::Events(EventsMessage::ResyncRequest) => {}
             // The response says that the events were compacted.
-            message @ Message::Events(EventsMessage::Pull { .. }) if must_resync && is_member => self.dispatch(header.from, message)?,
+            message @ NodeMessage::Events(EventsMessage::Pull { .. }) if must_resync && is_member => self.dispatch(header.from, message)?,
             message if must_resync => {
-                if let Message::Membership(MembershipMessage::Ping { token }) = message {
+                if let NodeMessage::Membership(MembershipMessage::Ping { token }) = message {
                     answer_ping(peer, token, &mut context!(self));
                 }
                 if is_member {
                     self.admission.notify_must_resync(header.from, peer, &mut context!(self));
                 }
             }
-            Message::Membership(MembershipMessage::Ping { token }) if !is_member => answer_ping(peer, token, &mut context!(self)),
+            NodeMessage::Membership(MembershipMessage::Ping { token }) if !is_member => answer_ping(peer, token, &mut context!(self)),
             message if is_member => {
                 log.on_peer_position(header.from, header.index, header.chain, &mut context!(self));
                 self.dispatch(header.from, message)?;
@@ -214,13 +215,13 @@ impl Machine {
     }
 }
 
-fn check_cluster(own: Option<&Identity>, frame: &Frame) -> Result<(), DropReason> {
+fn check_cluster(own: Option<&Identity>, frame: &NodeFrame) -> Result<(), DropReason> {
     let Some(own) = own else { return Ok(()) };
     // A joining node may not know the id of the cluster yet.
     let may_lack_cluster = matches!(
         frame.message,
-        Message::Admission(AdmissionMessage::Join(_) | AdmissionMessage::SnapshotChunkRequest { .. })
-            | Message::Membership(MembershipMessage::Pong { .. })
+        NodeMessage::Admission(AdmissionMessage::Join(_) | AdmissionMessage::SnapshotChunkRequest { .. })
+            | NodeMessage::Membership(MembershipMessage::Pong { .. })
     );
     let epoch = frame.header.epoch;
     let is_same_history = (epoch.generation, epoch.tag) == (own.epoch.generation, own.epoch.tag);
@@ -234,5 +235,5 @@ fn check_cluster(own: Option<&Identity>, frame: &Frame) -> Result<(), DropReason
 /// Answers a ping over the connection that it came from, because the sender may be a new member. Without an answer,
 /// it would report this node as failed.
 fn answer_ping(peer: PublicKey, token: u64, ctx: &mut Context<'_>) {
-    ctx.send_to(Recipient::Key(peer), Channel::Datagram, Message::Membership(MembershipMessage::Pong { token }));
+    ctx.transmit_to(Recipient::Key(peer), Channel::Datagram, NodeMessage::Membership(MembershipMessage::Pong { token }));
 }

@@ -1,19 +1,21 @@
 //! Adds the header to outgoing messages, and finds the key and the addresses of their recipients.
 
-use crate::context::{OutgoingMessage, Recipient};
-use crate::frame::{Channel, DATAGRAM_LIMIT, Frame, Header};
+use crate::context::Recipient;
+use crate::frame::{Channel, DATAGRAM_LIMIT, Header};
 use crate::ids::Epoch;
 use crate::links::LARGE_BODY;
 use crate::machine::{Destination, Effect, Machine, Phase};
-use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, Message, ProblemsMessage, RunsMessage};
+use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, ProblemsMessage, RunsMessage};
+use crate::node_message::{NodeFrame, NodeMessage};
+use crate::transmit::Transmit;
 
 impl Machine {
-    pub(crate) fn send_messages(&mut self, messages: Vec<OutgoingMessage>) {
+    pub(crate) fn send_messages(&mut self, messages: Vec<Transmit>) {
         if messages.is_empty() {
             return;
         }
         let header = self.header();
-        for OutgoingMessage { to, channel, message } in messages {
+        for Transmit { to, channel, message } in messages {
             let to = match to {
                 Recipient::Key(key) => Some(Destination { key: Some(key), addresses: Vec::new() }),
                 Recipient::Peer { key, address } => Some(Destination { key: Some(key), addresses: vec![address] }),
@@ -32,7 +34,7 @@ impl Machine {
             };
             let Some(to) = to else { continue };
             let may_be_overtaken = may_be_overtaken(&message);
-            let bytes = Frame { header, message }.encode();
+            let bytes = NodeFrame { header, message }.encode();
             let channel = match channel {
                 _ if may_be_overtaken && bytes.len() > LARGE_BODY => Channel::Bulk,
                 Channel::Datagram if bytes.len() > DATAGRAM_LIMIT => Channel::Ordered,
@@ -63,13 +65,13 @@ impl Machine {
 }
 
 /// Whether a message can be large, and later messages need not wait for it.
-fn may_be_overtaken(message: &Message) -> bool {
+fn may_be_overtaken(message: &NodeMessage) -> bool {
     matches!(
         message,
-        Message::Admission(AdmissionMessage::SnapshotChunk { .. } | AdmissionMessage::Granted { .. })
-            | Message::Events(EventsMessage::PullResponse(_))
-            | Message::Configs(ConfigsMessage::Offer { .. })
-            | Message::Problems(ProblemsMessage::Response(_))
-            | Message::Runs(RunsMessage::Response { .. })
+        NodeMessage::Admission(AdmissionMessage::SnapshotChunk { .. } | AdmissionMessage::Granted { .. })
+            | NodeMessage::Events(EventsMessage::PullResponse(_))
+            | NodeMessage::Configs(ConfigsMessage::Offer { .. })
+            | NodeMessage::Problems(ProblemsMessage::Response(_))
+            | NodeMessage::Runs(RunsMessage::Response { .. })
     )
 }

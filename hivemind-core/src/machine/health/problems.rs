@@ -15,7 +15,8 @@ use crate::machine::frames::peer_table::RefusedCopy;
 use crate::machine::interface::effect::Reply;
 use crate::machine::recovery::recovery_notice;
 use crate::machine::{Machine, Phase};
-use crate::message::{MembershipMessage, Message, ProblemsMessage};
+use crate::message::{MembershipMessage, ProblemsMessage};
+use crate::node_message::NodeMessage;
 use crate::problem::{Finding, MAX_PROBLEMS, MemberProblem, Problem, ProblemKind};
 use crate::wire::command::VoterOverride;
 
@@ -45,7 +46,7 @@ impl Machine {
         let state = log.cluster_state();
         // A member that is cut off has a problem of its own, and returns by itself.
         for node in self.problems.due_pings(|node| state.is_member(node) && !state.is_cut_off(node), self.now.time) {
-            context!(self).send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+            context!(self).transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
         }
         let home_voter = self.sites.home_voter();
         if state.is_aboard(own) && home_voter.is_none() {
@@ -60,8 +61,8 @@ impl Machine {
                 voters = self.rng.sample(&voters, 1);
             }
             for voter in voters {
-                let report = Message::Problems(ProblemsMessage::Report(problems.clone()));
-                context!(self).send(voter, Channel::Ordered, report);
+                let report = NodeMessage::Problems(ProblemsMessage::Report(problems.clone()));
+                context!(self).transmit(voter, Channel::Ordered, report);
             }
         }
     }
@@ -297,7 +298,7 @@ impl Machine {
         self.problems.wait_for_answer(request, self.now.time);
         let voters: Vec<NodeId> = self.event_log.iter().flat_map(|log| log.cluster_state().voters()).collect();
         for voter in voters {
-            context!(self).send(voter, Channel::Ordered, Message::Problems(ProblemsMessage::Request));
+            context!(self).transmit(voter, Channel::Ordered, NodeMessage::Problems(ProblemsMessage::Request));
         }
     }
 
@@ -343,7 +344,7 @@ impl Machine {
                     let voters = self.event_log.iter().flat_map(|log| log.cluster_state().voters());
                     for voter in voters.filter(|voter| ![own, from].contains(voter)) {
                         let forwarded = ProblemsMessage::Forwarded { member: from, problems: problems.clone() };
-                        context!(self).send(voter, Channel::Ordered, Message::Problems(forwarded));
+                        context!(self).transmit(voter, Channel::Ordered, NodeMessage::Problems(forwarded));
                     }
                 }
             }
@@ -355,7 +356,7 @@ impl Machine {
             }
             ProblemsMessage::Request => {
                 if let Some(problems) = self.complete_problems(MAX_PROBLEMS) {
-                    context!(self).send(from, Channel::Ordered, Message::Problems(ProblemsMessage::Response(problems)));
+                    context!(self).transmit(from, Channel::Ordered, NodeMessage::Problems(ProblemsMessage::Response(problems)));
                 }
             }
             ProblemsMessage::Response(mut problems) => {

@@ -3,5 +3,4 @@
 pub(super) mod effect;
 pub(super) mod input;
 pub(super) mod queries;
-pub(super) mod released_input;
 pub(super) mod status;

@@ -7,6 +7,7 @@ use crate::admission::Output as AdmissionOutput;
 use crate::cluster_state::ClusterState;
 use crate::context::Report;
 use crate::control::ControlPlane;
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::copies::RegionCopies;
 use crate::events::EventLog;
 use crate::frame::{Header, LeaderHeartbeat};
@@ -17,21 +18,21 @@ use crate::machine::health::clock_monitor::TOLERANCE_MS;
 use crate::machine::health::leader_heartbeat::HeartbeatSource;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{HaltReason, Machine, Phase, cluster_context, cluster_state_cache};
-use crate::message::{ClusterSnapshot, Message};
+use crate::message::ClusterSnapshot;
+use crate::node_message::NodeMessage;
 use crate::own_membership::OwnMembership;
 use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
 use crate::storage::Identity;
 use crate::timers::Timer;
 use crate::view::ViewChanges;
-use crate::wire::command::{Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::VotingStatus;
 use crate::wire::feature::MAX_LACKING;
 
 impl Machine {
     /// Handles the answer to a request to join, to resume or to resync.
-    pub(crate) fn handle_admission_answer(&mut self, peer: PublicKey, header: &Header, answer: Message) {
+    pub(crate) fn handle_admission_answer(&mut self, peer: PublicKey, header: &Header, answer: NodeMessage) {
         let output = self.admission.handle_answer(peer, header, answer, &own_membership!(self), &mut context!(self));
         match output {
             None => {}
@@ -48,7 +49,7 @@ impl Machine {
             }
             Some(AdmissionOutput::Left) => self.halt_as_left(),
             Some(AdmissionOutput::Rejoin) => self.rejoin(),
-            Some(AdmissionOutput::Refused(refusal)) => self.halt(HaltReason::Refused(refusal)),
+            Some(AdmissionOutput::Refused(refusal)) => self.halt(HaltReason::Refused(refusal.into())),
             Some(AdmissionOutput::DuplicateId { node }) => self.halt(HaltReason::DuplicateIdentity { node }),
         }
     }
@@ -207,7 +208,7 @@ impl Machine {
         let features: Vec<_> = log.cluster_state().lacking(&self.settings.features).take(MAX_LACKING).collect();
         let is_missing = !features.is_empty();
         if is_missing {
-            self.halt(HaltReason::Refused(Refusal::MissingFeatures { features }));
+            self.halt(HaltReason::Refused(ControlRefusal::MissingFeatures { features }.into()));
         }
         is_missing
     }
@@ -292,7 +293,7 @@ impl Machine {
     pub(crate) fn halt_as_left(&mut self) {
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for proposal in self.requests.take_proposals(|tag| tag.ends_membership) {
-                self.deliver_outcome(proposal.tag.origin, Outcome::Committed { position });
+                self.deliver_outcome(proposal.tag.origin, ControlOutcome::Committed { position });
             }
         }
         self.halt(HaltReason::Left);

@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::admission::Admission;
 use crate::configs::Configs;
 use crate::context::{Outbox, Report};
-use crate::control::{ControlOutput, ControlPlane, FeatureRollout};
+use crate::control::{ControlPlane, FeatureRollout, Output as ControlPlaneOutput};
 use crate::copies::RegionCopies;
 use crate::events::EventLog;
 use crate::groups::{Groups, GroupsOutput, InstalledGroup};
@@ -152,7 +152,7 @@ impl Machine {
             boot,
             identity,
             copies: RegionCopies::new(raft_logs),
-            timers: Timers::default(),
+            timers: Timers::with_transmit_queue(),
             out: Outbox::default(),
             effects: Default::default(),
             membership: Membership::new(),
@@ -265,8 +265,8 @@ impl Machine {
         let mut writes = vec![Write::Identity(identity.clone())];
         identity.raft_groups.insert(GroupId::CONTROL);
         self.identity = Some(identity.clone());
-        while let Some(output) = control.poll_output() {
-            if let ControlOutput::Persist { number, writes: mut snapshot } = output {
+        while let Some(output) = control.next_output() {
+            if let ControlPlaneOutput::Persist { number, writes: mut snapshot } = output {
                 writes.append(&mut snapshot);
                 self.effects.store(std::mem::take(&mut writes), AfterWrite::Control { number, node: FIRST }, &mut self.out);
             }

@@ -274,8 +274,9 @@ impl DecodedBackup {
         let (cluster, epoch, name) = (recovery.recovery.cluster, recovery.recovery.epoch, voter.name.clone());
         let steps = epoch.generation.saturating_sub(self.state.cluster_state.epoch().generation).max(1);
         let copied: Vec<GroupId> = self.snapshots.keys().copied().filter(|group| regions.contains_key(group)).collect();
-        let (node, mut state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(RestoreError::Refused)?;
-        self.going_back.iter().try_for_each(|group| state.go_back_to_copy(*group, node)).map_err(RestoreError::Refused)?;
+        let refused = |refusal| RestoreError::Refused(Refusal::from(refusal));
+        let (node, mut state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(refused)?;
+        self.going_back.iter().try_for_each(|group| state.go_back_to_copy(*group, node)).map_err(refused)?;
         let mut logs = BTreeMap::from([(GroupId::CONTROL, bootstrap_log(state))]);
         let mut set_aside = RestoredCopies::default();
         let mut copies = Vec::new();

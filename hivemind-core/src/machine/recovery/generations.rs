@@ -20,6 +20,7 @@ use super::operator_changes::OperatorChange;
 use super::recovery_notice::{is_caused_by_person, notice_of_follower, notice_of_voter, voter_name};
 use crate::context::{DropReason, Report};
 use crate::control::ControlPlane;
+use crate::control_outcome::ControlOutcome;
 use crate::events::EventLog;
 use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::machine::effect_queue::AfterWrite;
@@ -29,7 +30,7 @@ use crate::machine::{Machine, Phase, RecoveryError, Reply};
 use crate::problem::Problem;
 use crate::regions::GLOBAL;
 use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write};
-use crate::wire::command::{Outcome, VoterOverride};
+use crate::wire::command::VoterOverride;
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 
@@ -250,7 +251,7 @@ impl Machine {
     /// of the new one. It continues as that member, and would stop when its join arrives, as if a copy had joined.
     fn end_forwarded_joins(&mut self) {
         for proposal in self.requests.take_proposals(|tag| matches!(tag.origin, ProposalOrigin::Joiner { .. })) {
-            self.deliver_outcome(proposal.tag.origin, Outcome::OutcomeUnknown);
+            self.deliver_outcome(proposal.tag.origin, ControlOutcome::OutcomeUnknown);
         }
     }
 

@@ -1,13 +1,14 @@
 //! Sends proposals and linearizable reads to the control plane, and delivers the outcomes.
 
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::events::EventLog;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId, PublicKey, RequestId};
 use crate::machine::{Machine, Phase, Reply};
-use crate::message::{ControlMessage, GroupMessage, Message};
+use crate::message::GroupMessage;
+use crate::node_message::{ControlGroupMessage, NodeMessage};
 use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, RequestTarget};
 use crate::role::RoleEvent;
-use crate::wire::command::{Command, Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
 
@@ -56,17 +57,17 @@ impl Machine {
         // A request that no leader can answer is refused at once. Later, nobody could tell whether a voter has it in its log.
         let is_hopeless = matches!(origin, ProposalOrigin::Driver(_)) && self.condition_monitor.condition().degraded;
         if self.phase != Phase::Member || is_hopeless {
-            self.deliver_outcome(origin, Outcome::Refused(Refusal::Degraded));
+            self.deliver_outcome(origin, ControlOutcome::Refused(ControlRefusal::Degraded));
             return;
         }
         let cluster_state = self.event_log.as_ref().map(EventLog::cluster_state);
         if let Some(Err(refusal)) = cluster_state.map(|state| state.require_feature(command.required_feature())) {
-            self.deliver_outcome(origin, Outcome::Refused(refusal));
+            self.deliver_outcome(origin, ControlOutcome::Refused(refusal.into()));
             return;
         }
         // From here on, encoding must not fail.
-        if let Err(refusal) = Command::try_from(command.clone()) {
-            self.deliver_outcome(origin, Outcome::Refused(refusal));
+        if let Err(refusal) = hivemind_types::internal::check_encoding(&command) {
+            self.deliver_outcome(origin, ControlOutcome::Refused(refusal.into()));
             return;
         }
         let own = self.node();
@@ -77,7 +78,7 @@ impl Machine {
         let is_repeatable = !matches!(command, ControlOperation::TransferLeadership { .. });
         let tag = ProposalTag { origin, ends_membership };
         if self.requests.propose(command, tag, is_repeatable, &mut context!(self)).is_err() {
-            self.deliver_outcome(origin, Outcome::Refused(Refusal::Busy));
+            self.deliver_outcome(origin, ControlOutcome::Refused(ControlRefusal::Busy));
             return;
         }
         if ends_membership {
@@ -112,34 +113,34 @@ impl Machine {
                 (RequestTarget::OwnVoter, DueRequest::Read(id), Some(control)) => control.read_index(id, &mut context!(self)),
                 (RequestTarget::OwnVoter, _, None) => {}
                 (RequestTarget::Voter(voter), DueRequest::Propose(proposal), _) => {
-                    context!(self).send(voter, Channel::Ordered, Message::control(GroupMessage::Forward(proposal)));
+                    context!(self).transmit(voter, Channel::Ordered, NodeMessage::Control(GroupMessage::Forward(proposal)));
                 }
                 (RequestTarget::Voter(voter), DueRequest::Read(id), _) => {
-                    context!(self).send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));
+                    context!(self).transmit(voter, Channel::Ordered, NodeMessage::Control(ControlGroupMessage::ReadIndex { id }));
                 }
             }
         }
     }
 
     /// Handles the outcome of a proposal of this node. Temporary refusals are retried.
-    pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: Outcome) {
+    pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: ControlOutcome) {
         let is_degraded = self.condition_monitor.condition().degraded;
         // A candidate may have become a learner without knowing it yet. Another attempt may then be in the log.
         let own = self.event_log.as_ref().and_then(|log| log.cluster_state().member(id.node));
         let is_candidate = self.profile.voter_eligible || own.is_some_and(|own| own.voter_eligible);
         let status = |attempts: &Attempts| match &outcome {
-            Outcome::Committed { .. } => ProposalStatus::Final,
-            Outcome::OutcomeUnknown => ProposalStatus::Unknown,
-            Outcome::Refused(Refusal::Degraded) if !is_degraded => ProposalStatus::Retry,
-            Outcome::Refused(Refusal::NotAVoter) if !attempts.sent_as_voter && !is_candidate => ProposalStatus::Final,
+            ControlOutcome::Committed { .. } => ProposalStatus::Final,
+            ControlOutcome::OutcomeUnknown => ProposalStatus::Unknown,
+            ControlOutcome::Refused(ControlRefusal::Degraded) if !is_degraded => ProposalStatus::Retry,
+            ControlOutcome::Refused(ControlRefusal::NotAVoter) if !attempts.sent_as_voter && !is_candidate => ProposalStatus::Final,
             // The refusal applies to this attempt only. An earlier one may be in the log.
-            Outcome::Refused(refusal) if attempts.may_be_appended && refusal.is_temporary() => ProposalStatus::Retry,
-            Outcome::Refused(_) => ProposalStatus::Final,
+            ControlOutcome::Refused(refusal) if attempts.may_be_appended && refusal.is_temporary() => ProposalStatus::Retry,
+            ControlOutcome::Refused(_) => ProposalStatus::Final,
         };
         let Some(pending) = self.requests.on_outcome(id, status, &mut context!(self)) else { return };
         let ends_membership = pending.tag.ends_membership;
-        let has_left = ends_membership && matches!(outcome, Outcome::Committed { .. });
-        if ends_membership && matches!(outcome, Outcome::Refused(_)) {
+        let has_left = ends_membership && matches!(outcome, ControlOutcome::Committed { .. });
+        if ends_membership && matches!(outcome, ControlOutcome::Refused(_)) {
             self.admission.on_leave_refused();
         }
         self.deliver_outcome(pending.tag.origin, outcome);
@@ -149,15 +150,17 @@ impl Machine {
     }
 
     /// Passes the outcome of a proposal to its origin.
-    pub(crate) fn deliver_outcome(&mut self, origin: ProposalOrigin, outcome: Outcome) {
+    pub(crate) fn deliver_outcome(&mut self, origin: ProposalOrigin, outcome: ControlOutcome) {
         match origin {
-            ProposalOrigin::Driver(request) => self.effects.reply(request, Reply::Proposed(outcome)),
-            ProposalOrigin::Role { role, request } => self.notify_roles(Some(role), RoleEvent::Outcome { request, outcome: &outcome }),
+            ProposalOrigin::Driver(request) => self.effects.reply(request, Reply::Proposed(outcome.into())),
+            ProposalOrigin::Role { role, request } => {
+                self.notify_roles(Some(role), RoleEvent::Outcome { request, outcome: &outcome.into() })
+            }
             ProposalOrigin::Joiner { peer, nonce } => {
                 self.admission.on_join_outcome(peer, nonce, outcome, self.event_log.as_mut(), &mut context!(self));
             }
             ProposalOrigin::Node => {
-                if let Outcome::Refused(refusal) = outcome {
+                if let ControlOutcome::Refused(refusal) = outcome {
                     self.admission.on_announcement_refused(refusal, self.now.time);
                 }
             }
@@ -181,7 +184,7 @@ impl Machine {
             if pending.tag.ends_membership && !may_be_appended {
                 self.admission.on_leave_refused();
             }
-            let outcome = if may_be_appended { Outcome::OutcomeUnknown } else { Outcome::Refused(Refusal::Degraded) };
+            let outcome = if may_be_appended { ControlOutcome::OutcomeUnknown } else { ControlOutcome::Refused(ControlRefusal::Degraded) };
             self.deliver_outcome(pending.tag.origin, outcome);
         }
         for request in reads {

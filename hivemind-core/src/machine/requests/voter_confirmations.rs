@@ -12,7 +12,8 @@ use crate::groups::Groups;
 use crate::ids::{Index, NodeId, RequestId};
 use crate::machine::effect_queue::EffectQueue;
 use crate::machine::interface::effect::Reply;
-use crate::message::{MembershipMessage, Message};
+use crate::message::MembershipMessage;
+use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::region::RegionInfo;
@@ -90,7 +91,7 @@ impl VoterConfirmations {
         let own = ctx.node;
         let missing: BTreeSet<NodeId> = self.pending.iter().flat_map(|pending| &pending.missing).copied().collect();
         for &node in missing.iter().filter(|node| **node != own) {
-            ctx.send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
         }
         if !missing.is_empty() {
             self.next_ping = ctx.now.time + PING_INTERVAL;

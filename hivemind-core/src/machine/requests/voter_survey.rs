@@ -16,10 +16,10 @@ use crate::control::{ControlPlane, VoterProblem};
 use crate::frame::Channel;
 use crate::groups::{CopyState, GroupHealth, Groups};
 use crate::ids::{GroupId, NodeId, ProposalId};
-use crate::machine::Phase;
-use crate::message::{ControlMessage, GroupMessage, Message};
+use crate::machine::{Machine, Phase};
+use crate::message::GroupMessage;
+use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::own_membership::is_down;
-use crate::raft::PeerMessage;
 use crate::raft::configuration::Configuration;
 use crate::regions::{DEFAULT_TABLE, GLOBAL, RegionQuery, StreamName};
 use crate::wire::{codec, feature};
@@ -104,7 +104,7 @@ impl Surveys {
             for is_linearizable in [false, true] {
                 let id = ProposalId { node: ctx.node, boot: ctx.boot, counter: survey.next_counter(id, is_linearizable) };
                 let message = GroupMessage::Query { id, query: query.clone().into(), is_linearizable };
-                ctx.send(voter, Channel::Ordered, Message::Group { group, message });
+                ctx.transmit(voter, Channel::Ordered, NodeMessage::Group { group, message });
             }
         }
         self.running.insert(id, survey);
@@ -148,9 +148,9 @@ impl Surveys {
     }
 
     /// Answers the question for a report, or records a report. Returns whether the message is one of these.
-    pub(crate) fn handle_report_message(&mut self, from: NodeId, message: &Message, groups: &Groups, ctx: &mut Context<'_>) -> bool {
-        let Message::Group { group, message } = message else { return false };
-        match PeerMessage::short_in(message) {
+    pub(crate) fn handle_report_message(&mut self, from: NodeId, message: &NodeMessage, groups: &Groups, ctx: &mut Context<'_>) -> bool {
+        let NodeMessage::Peer { group, message, .. } = message else { return false };
+        match message.decode_if_short() {
             Some(PeerMessage::Leading { survey }) => {
                 if let Some(survey) = self.running.get_mut(&SurveyId(survey))
                     && survey.pending_reports.contains(&(*group, from))
@@ -186,15 +186,15 @@ impl Surveys {
         let Some(survey) = self.running.get_mut(&id).filter(|_| view.phase == Phase::Member) else { return };
         for (_, voter) in survey.pending.clone().into_iter().filter(|(group, voter)| *group == GroupId::CONTROL && *voter != own) {
             let id = ProposalId { node: own, boot: ctx.boot, counter: survey.next_counter(id, true) };
-            ctx.send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));
+            ctx.transmit(voter, Channel::Ordered, NodeMessage::Control(ControlGroupMessage::ReadIndex { id }));
         }
     }
 
     /// Records a message if it answers a read of a survey. Returns whether it does.
-    pub(crate) fn handle_answer(&mut self, from: NodeId, message: &Message, ctx: &Context<'_>) -> bool {
+    pub(crate) fn handle_answer(&mut self, from: NodeId, message: &NodeMessage, ctx: &Context<'_>) -> bool {
         let (id, group, is_positive) = match message {
-            Message::Control(ControlMessage::ReadIndexResponse { id, index, .. }) => (id, GroupId::CONTROL, index.is_some()),
-            Message::Group { group, message: GroupMessage::Answer { id, answer } } => (id, *group, answer.is_some()),
+            NodeMessage::Control(ControlGroupMessage::ReadIndexResponse { id, index, .. }) => (id, GroupId::CONTROL, index.is_some()),
+            NodeMessage::Group { group, message: GroupMessage::Answer { id, answer } } => (id, *group, answer.is_some()),
             _ => return false,
         };
         let Some(number) = id.counter.checked_sub(FIRST_COUNTER).filter(|_| id.node == ctx.node) else { return false };
@@ -216,6 +216,16 @@ impl Surveys {
             survey.pending.remove(&(group, from));
         }
         true
+    }
+}
+
+impl Machine {
+    pub(crate) fn begin_survey(&mut self) -> SurveyId {
+        self.surveys.start(&survey_view!(self), &mut context!(self))
+    }
+
+    pub(crate) fn continue_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
+        self.surveys.poll(id, &survey_view!(self), &mut context!(self))
     }
 }
 

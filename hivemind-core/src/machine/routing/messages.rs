@@ -3,85 +3,94 @@
 use super::outputs::gossip_peers;
 use crate::context::DropReason;
 use crate::control::ControlPlane;
-use crate::ids::{NodeId, ProposalId};
+use crate::control_outcome::{ControlOutcome, ControlRefusal};
+use crate::groups::Incoming;
+use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
-use crate::message::{ControlMessage, MembershipMessage, Message};
-use crate::raft::PeerMessage;
-use crate::sites::SiteMessage;
-use crate::wire::command::{Outcome, Refusal};
+use crate::message::MembershipMessage;
+use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 
 impl Machine {
     /// Passes a message to its subsystem.
     ///
     /// # Errors
     /// The reason why the message was dropped.
-    pub(crate) fn dispatch(&mut self, from: NodeId, message: Message) -> Result<(), DropReason> {
-        if let Some(message) = SiteMessage::decode(&message) {
-            return self.handle_site_message(from, message.map_err(DropReason::Wire)?);
-        }
+    pub(crate) fn dispatch(&mut self, from: NodeId, message: NodeMessage) -> Result<(), DropReason> {
         let mut ctx = context!(self);
         if self.surveys.handle_answer(from, &message, &ctx) || self.surveys.handle_report_message(from, &message, &self.groups, &mut ctx) {
             return Ok(());
         }
         match message {
-            Message::Membership(MembershipMessage::FailureReport(report)) => {
+            NodeMessage::Membership(MembershipMessage::FailureReport(report)) => {
                 if let Some(control) = &mut self.control {
                     control.handle_failure_report(from, &report, &mut context!(self));
                 }
             }
-            Message::Membership(MembershipMessage::ProbeRequest { suspect }) => {
+            NodeMessage::Membership(MembershipMessage::ProbeRequest { suspect }) => {
                 if let Some(control) = &mut self.control {
                     control.handle_probe_request(from, suspect, &mut context!(self));
                 }
             }
-            Message::Membership(MembershipMessage::NotFollowing { nodes }) => {
+            NodeMessage::Membership(MembershipMessage::NotFollowing { nodes }) => {
                 if let Some(control) = &mut self.control {
                     control.handle_not_following(from, nodes, &mut context!(self));
                 }
             }
-            Message::Membership(message) => {
+            NodeMessage::Membership(message) => {
                 let Some(log) = &self.event_log else { return Ok(()) };
                 return self.membership.handle_message(from, message, log.cluster_state(), &mut context!(self));
             }
-            Message::Control(message) => return self.dispatch_control(from, message),
-            Message::Events(message) => {
+            NodeMessage::Control(message) => return self.dispatch_control(from, message),
+            NodeMessage::Events(message) => {
                 let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
                 if let Some(log) = &mut self.event_log {
                     log.handle_message(from, message, &peers, &mut context!(self));
                 }
             }
-            Message::Configs(message) => {
+            NodeMessage::Configs(message) => {
                 let Some(log) = &self.event_log else { return Ok(()) };
                 self.configs.handle_message(from, message, &cluster_context(log, &self.membership), &mut context!(self));
             }
-            Message::Group { group, message } => {
-                let state = self.event_log.as_ref().map(|log| log.cluster_state());
-                if let (Some(PeerMessage::LeaderWanted { target }), Some(state)) = (PeerMessage::short_in(&message), state) {
-                    self.groups.handle_leader_request(from, group, target, state);
-                    return Ok(());
-                }
-                let region = state.and_then(|state| state.regions().get(&group));
-                let member = state.and_then(|state| state.member(from));
-                let may_vote = member.is_some_and(|member| match region {
-                    Some(region) => member.performs(region.name.role().as_str()),
-                    None => member.voter_eligible,
-                });
-                let handled = self.groups.handle_message((from, may_vote), group, message, &mut context!(self));
-                return handled.map_err(DropReason::Invalid);
+            NodeMessage::Group { group, message } => return self.dispatch_to_group(from, group, message.into()),
+            NodeMessage::Peer { group, message, .. } => return self.dispatch_to_group(from, group, Incoming::Peer(message)),
+            NodeMessage::Request { group, asker, request } => {
+                return self.dispatch_to_group(from, group, Incoming::Request(asker, request));
             }
-            Message::Problems(message) => return self.handle_problems_message(from, message),
-            Message::Runs(message) => return self.handle_runs_message(from, message),
-            Message::Admission(_) => debug_assert!(false, "admission messages are handled before"),
+            NodeMessage::Response { group, asker, response } => {
+                return self.dispatch_to_group(from, group, Incoming::Response(asker, response));
+            }
+            NodeMessage::Site(message) => return self.handle_site_message(from, message),
+            NodeMessage::Problems(message) => return self.handle_problems_message(from, message),
+            NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
+            NodeMessage::Admission(_) => debug_assert!(false, "admission messages are handled before"),
         }
         Ok(())
     }
 
-    fn dispatch_control(&mut self, from: NodeId, message: ControlMessage) -> Result<(), DropReason> {
+    fn dispatch_to_group(&mut self, from: NodeId, group: GroupId, message: Incoming) -> Result<(), DropReason> {
+        let state = self.event_log.as_ref().map(|log| log.cluster_state());
+        if let Incoming::Peer(message) = &message
+            && let Some(PeerMessage::LeaderWanted { target }) = message.decode_if_short()
+            && let Some(state) = state
+        {
+            self.groups.handle_leader_request(from, group, target, state);
+            return Ok(());
+        }
+        let region = state.and_then(|state| state.regions().get(&group));
+        let member = state.and_then(|state| state.member(from));
+        let may_vote = member.is_some_and(|member| match region {
+            Some(region) => member.performs(region.name.role().as_str()),
+            None => member.voter_eligible,
+        });
+        self.groups.handle_message((from, may_vote), group, message, &mut context!(self)).map_err(DropReason::Invalid)
+    }
+
+    fn dispatch_control(&mut self, from: NodeId, message: ControlGroupMessage) -> Result<(), DropReason> {
         let is_from_voter = self.event_log.as_ref().is_some_and(|log| log.cluster_state().raft_members().contains_key(&from));
         if let Some((id, could_decide)) = could_decide(&message).filter(|_| is_from_voter) {
             self.requests.note_response(from, id, could_decide);
         }
-        let is_response = matches!(message, ControlMessage::Outcome { .. } | ControlMessage::ReadIndexResponse { .. });
+        let is_response = matches!(message, ControlGroupMessage::Outcome { .. } | ControlGroupMessage::ReadIndexResponse { .. });
         // The control plane of a voter or learner checks this itself, because it knows the current voters of the group.
         if is_response && !is_from_voter && !self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
             return Err(DropReason::Invalid("a response of the control plane from a node that is not a voter"));
@@ -90,11 +99,11 @@ impl Machine {
         let (own, is_voter) = (self.node(), self.control.is_some());
         let is_for_client = |id: ProposalId| !is_voter || (is_from_voter && id.node == own && self.requests.has_asked_others(id));
         match message {
-            ControlMessage::Outcome { id, outcome } if is_for_client(id) => self.on_outcome(id, outcome),
-            ControlMessage::ReadIndexResponse { id, index, raft_index: _ } if is_for_client(id) => self.on_read_index(id, index),
+            ControlGroupMessage::Outcome { id, outcome } if is_for_client(id) => self.on_outcome(id, outcome),
+            ControlGroupMessage::ReadIndexResponse { id, index, raft_index: _ } if is_for_client(id) => self.on_read_index(id, index),
             message => {
                 if let Some(control) = &mut self.control {
-                    control.handle_message(from, message, &mut context!(self));
+                    control.handle_group_message(from, message, &mut context!(self));
                 }
             }
         }
@@ -104,11 +113,14 @@ impl Machine {
 
 /// Whether a response shows that its sender, a voter, could decide a request. It is then probably the leader. `None` if the
 /// message is not such a response.
-fn could_decide(message: &ControlMessage) -> Option<(ProposalId, bool)> {
+fn could_decide(message: &ControlGroupMessage) -> Option<(ProposalId, bool)> {
     match message {
-        ControlMessage::Outcome { id, outcome: Outcome::Refused(Refusal::Degraded | Refusal::Busy) | Outcome::OutcomeUnknown }
-        | ControlMessage::ReadIndexResponse { id, index: None, .. } => Some((*id, false)),
-        ControlMessage::Outcome { id, outcome: Outcome::Committed { .. } | Outcome::Refused(_) } => Some((*id, true)),
+        ControlGroupMessage::Outcome {
+            id,
+            outcome: ControlOutcome::Refused(ControlRefusal::Degraded | ControlRefusal::Busy) | ControlOutcome::OutcomeUnknown,
+        }
+        | ControlGroupMessage::ReadIndexResponse { id, index: None, .. } => Some((*id, false)),
+        ControlGroupMessage::Outcome { id, outcome: ControlOutcome::Committed { .. } | ControlOutcome::Refused(_) } => Some((*id, true)),
         _ => None,
     }
 }

@@ -3,8 +3,8 @@
 use super::runs::DISPATCHER_REQUEST;
 use crate::cluster_state::ClusterState;
 use crate::configs::Output as ConfigsOutput;
-use crate::context::{DropReason, OutgoingMessage, Recipient, Report};
-use crate::control::ControlOutput;
+use crate::context::{DropReason, Recipient, Report};
+use crate::control::Output as ControlPlaneOutput;
 use crate::copies::asked_group;
 use crate::error::UnknownData;
 use crate::events::{EventLog, EventLogOutput, GossipPeers};
@@ -17,6 +17,7 @@ use crate::membership::{Membership, Output as MembershipOutput};
 use crate::message::GroupOutcome;
 use crate::storage::Write;
 use crate::timers::Timer;
+use crate::transmit::Transmit;
 use crate::view::ViewChanges;
 use crate::wire::event::LogEvent;
 
@@ -55,9 +56,9 @@ impl Machine {
     }
 
     /// Routes one output of each subsystem. Returns false if there was none.
-    fn process_next_outputs(&mut self, outgoing: &mut Vec<OutgoingMessage>) -> bool {
+    fn process_next_outputs(&mut self, outgoing: &mut Vec<Transmit>) -> bool {
         let mut progress = false;
-        if let Some(output) = self.control.as_mut().and_then(|control| control.poll_output()) {
+        if let Some(output) = self.control.as_mut().and_then(|control| control.next_output()) {
             self.route_control_output(output);
             progress = true;
         }
@@ -80,7 +81,7 @@ impl Machine {
             self.route_groups_output(output);
             progress = true;
         }
-        for message in std::mem::take(&mut self.out.sends) {
+        for message in self.timers.transmits.take() {
             progress = true;
             match message.to {
                 Recipient::Node(node) if node == self.node() => {
@@ -144,16 +145,16 @@ impl Machine {
         }
     }
 
-    fn route_control_output(&mut self, output: ControlOutput) {
+    fn route_control_output(&mut self, output: ControlPlaneOutput) {
         match output {
-            ControlOutput::Persist { number, writes } => {
+            ControlPlaneOutput::Persist { number, writes } => {
                 let node = self.node();
                 self.effects.store(writes, AfterWrite::Control { number, node }, &mut self.out);
                 if let Some(control) = self.control.as_mut().filter(|_| self.settings.has_bug(InjectedBug::EarlyAcknowledgment)) {
                     control.handle_persisted(number, &mut context!(self));
                 }
             }
-            ControlOutput::Committed { events } => {
+            ControlPlaneOutput::Committed { events } => {
                 let is_leader = self.control.as_ref().is_some_and(|control| control.is_leader());
                 let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
                 if let Some(log) = &mut self.event_log {
@@ -161,30 +162,30 @@ impl Machine {
                 }
                 self.adopt_full_cluster_state();
             }
-            ControlOutput::SnapshotInstalled { cluster_state, tail } => self.on_snapshot_installed(*cluster_state, tail),
-            ControlOutput::Outcome { id, outcome } => self.on_outcome(id, outcome),
-            ControlOutput::ReadIndex { id, index } => self.on_read_index(id, index),
-            ControlOutput::LeaderHeartbeat(heartbeat) => {
+            ControlPlaneOutput::SnapshotInstalled { cluster_state, tail } => self.on_snapshot_installed(*cluster_state, tail),
+            ControlPlaneOutput::Outcome { id, outcome } => self.on_outcome(id, outcome),
+            ControlPlaneOutput::ReadIndex { id, index } => self.on_read_index(id, index),
+            ControlPlaneOutput::LeaderHeartbeat(heartbeat) => {
                 // A quorum follows this node, so it is still a member.
                 self.admission.confirm_membership();
                 self.on_leader_heartbeat(heartbeat, None);
             }
-            ControlOutput::LeaderChanged { leader, term: _ } => {
+            ControlPlaneOutput::LeaderChanged { leader, term: _ } => {
                 self.update_condition();
                 if leader.is_some() {
                     self.requests.on_leader_elected(self.now.time);
                     self.send_requests();
                 }
             }
-            ControlOutput::Probe { suspect } => {
+            ControlPlaneOutput::Probe { suspect } => {
                 if let Some(log) = &self.event_log {
                     self.membership.probe(suspect, log.cluster_state(), &mut context!(self));
                 }
             }
             // The control plane keeps its log, because it must remember its vote.
-            ControlOutput::RemovedFromGroup => self.update_condition(),
-            ControlOutput::EntriesForgotten => self.abandon_forgetful_identity(),
-            ControlOutput::UnknownData(data) => self.halt(HaltReason::UnknownData(data)),
+            ControlPlaneOutput::RemovedFromGroup => self.update_condition(),
+            ControlPlaneOutput::EntriesForgotten => self.abandon_forgetful_identity(),
+            ControlPlaneOutput::UnknownData(data) => self.halt(HaltReason::UnknownData(data)),
         }
     }
 

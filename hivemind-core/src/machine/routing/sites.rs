@@ -5,7 +5,8 @@ use crate::control::ControlPlane;
 use crate::ids::NodeId;
 use crate::machine::Machine;
 use crate::machine::requests::control_plane::ProposalOrigin;
-use crate::sites::{self, LeaderContact, SiteMessage};
+use crate::node_message::SiteMessage;
+use crate::sites::{self, LeaderContact};
 
 impl Machine {
     pub(crate) fn check_sites(&mut self) {

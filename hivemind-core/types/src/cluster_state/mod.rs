@@ -44,7 +44,7 @@ pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId};
-use crate::wire::command::{Command, Refusal};
+use crate::wire::command::Refusal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{VotingStatus, chain_genesis};
 use crate::wire::feature::{self, FeatureName};
@@ -482,7 +482,7 @@ impl ClusterState {
         self.raft_members.contains_key(&node) || self.member(node).is_some_and(|member| member.performs(name.role().as_str()))
     }
 
-    /// Whether [`Command::RecoverRegion`] accepts a member. A recovery of the cluster may have
+    /// Whether [`ControlOperation::RecoverRegion`] accepts a member. A recovery of the cluster may have
     /// discarded the event that made it a voter.
     pub fn may_recover_region(&self, node: NodeId, region: &RegionInfo) -> bool {
         let takes_part = self.member(node).is_some_and(|member| member.performs(region.name.role().as_str()));
@@ -547,12 +547,6 @@ impl ClusterState {
             _ => return None,
         };
         Some(Refusal::Invalid { reason })
-    }
-
-    /// [`ClusterState::hold_conflict`] for a [`Command`].
-    #[deprecated(since = "0.1.2", note = "use `hold_conflict`")]
-    pub fn hold_refusal(&self, command: &Command) -> Option<Refusal> {
-        self.hold_conflict(&command.clone().into())
     }
 
     /// Whether the feature with this name is enabled.

@@ -1,4 +1,4 @@
-//! The operations of the control plane's state machine. `control_codec.rs` has their encoding.
+//! The operations of the control plane's state machine. `operation_layout.rs` has their encoding.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
 use super::certificate_authority::{CertificateBytes, NextCa};
-use super::command::{AllowedProposers, Command};
+use super::command::AllowedProposers;
 use super::event::LeaveReason;
 use super::feature::{self, FeatureName};
 use super::grants::Grants;
@@ -17,7 +17,7 @@ use super::timing::{Reboot, Timing};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
 
-/// A change that a node asks the control plane for. A [`Command`] converts to it with `From`.
+/// A change that a node asks the control plane for. A [`Command`](super::command::Command) converts to it with `From`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ControlOperation {
@@ -555,22 +555,5 @@ impl ControlOperation {
             | Self::MarkCutOff { .. }
             | Self::ReleaseFeature { .. } => false,
         }
-    }
-}
-
-impl Command {
-    /// See [`ControlOperation::reports_own_change`].
-    pub fn reports_own_change(&self) -> bool {
-        ControlOperation::from(self.clone()).reports_own_change()
-    }
-
-    /// See [`ControlOperation::required_feature`].
-    pub fn required_feature(&self) -> Option<&'static str> {
-        ControlOperation::from(self.clone()).required_feature()
-    }
-
-    /// See [`ControlOperation::proposers`].
-    pub fn proposers(&self) -> AllowedProposers {
-        ControlOperation::from(self.clone()).proposers()
     }
 }

@@ -9,7 +9,7 @@ use super::feature::FeatureName;
 use super::grants::Grants;
 use super::label::Label;
 use super::region::RegionName;
-use super::site;
+use super::site::Location;
 use crate::ids::{Index, NeighborhoodId, NodeId, NodeName, PublicKey, SectionKind};
 use crate::keys::Signature;
 
@@ -118,12 +118,12 @@ impl MemberInfo {
     ///
     /// It cannot vote in the cluster, and opens its connections itself. Do not let it pass messages on to other sites.
     pub fn is_behind_nat(&self) -> bool {
-        (self.addresses.is_empty() || site::declares_nat(&self.features)) && !self.voter_eligible
+        (self.addresses.is_empty() || Location::declares_nat(&self.features)) && !self.voter_eligible
     }
 
     /// The name of its site. The members without one form a site of their own.
     pub fn site(&self) -> Option<&str> {
-        site::declared_site(&self.features)
+        Location::declared_site(&self.features)
     }
 
     /// Whether it is on a *ship*: behind NAT, and in a site.

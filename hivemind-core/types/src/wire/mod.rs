@@ -4,21 +4,19 @@ pub mod access;
 pub mod certificate_authority;
 pub mod codec;
 pub mod command;
-mod control_codec;
 pub mod control_operation;
 pub mod credential_terms;
 pub mod ephemeral;
 pub mod event;
 mod event_text;
 pub mod feature;
-pub mod feature_hold;
 pub mod grants;
 pub mod host_config;
 pub mod host_selector;
 pub mod imbl_serde;
 pub mod label;
-pub mod later_command;
 pub mod member_info;
+pub(crate) mod operation_layout;
 pub mod recovery;
 pub mod region;
 pub mod run;
@@ -26,6 +24,8 @@ pub mod run_order;
 pub mod site;
 pub mod target_tree;
 pub mod timing;
+
+pub use crate::released::{feature_hold, later_command};
 
 /// The protocol version of this build.
 pub const PROTOCOL_VERSION: u8 = 1;

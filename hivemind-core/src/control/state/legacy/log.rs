@@ -6,6 +6,7 @@ use thiserror::Error;
 
 use super::{ReplicatedState, converted_id, formats, old_rules};
 use crate::control::state::snapshot_format;
+use crate::control_outcome::ControlOutcome;
 use crate::ids::GroupId;
 use crate::keys::Keys;
 use crate::raft::log_entry::{self, EntryContent};
@@ -14,7 +15,7 @@ use crate::storage::{RaftEntry, RecoveredRaftLog};
 use crate::time::Timestamp;
 use crate::wire::access::{EnrollmentInfo, NodePermissions, Token};
 use crate::wire::codec;
-use crate::wire::command::{Outcome, Proposal};
+use crate::wire::command::Proposal;
 
 /// The maximum size of an old snapshot or entry.
 pub(super) const MAX_BYTES: usize = 64 << 20;
@@ -121,7 +122,7 @@ fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     let (drained_keys, events) = (nothing, [nothing; 2]);
     let admission = (old.policy, tokens, enrolled_keys, old.revoked_keys, drained_keys);
 
-    let outcomes: Vec<_> = old.outcomes.iter().map(|(id, _)| (converted_id(*id), Outcome::OutcomeUnknown)).collect();
+    let outcomes: Vec<_> = old.outcomes.iter().map(|(id, _)| (converted_id(*id), ControlOutcome::OutcomeUnknown)).collect();
     let join_grants = (old.last_counter, old.granted);
     let parts = (cluster_state, join_grants, admission, old.log_time, outcomes, old.voters, old.ca_changed_at, events);
     snapshot_format::decode(&codec::encode(&(CONVERTED_VERSION, parts)))

@@ -22,11 +22,12 @@ use super::ReplicatedState;
 use super::stored_events::StoredEvents;
 use crate::bounded_map::BoundedMap;
 use crate::control::ControlPlane;
+use crate::control_outcome::ControlOutcome;
 use crate::ids::{BootNonce, Index, NodeId, ProposalId};
 use crate::keys::{self, Keys};
 use crate::wire::access::EnrollmentInfo;
 use crate::wire::codec;
-use crate::wire::command::{Outcome, Proposal};
+use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LogEvent;
 
@@ -98,7 +99,7 @@ impl ReplicatedState {
         let proposals = &proposals[proposals.len().saturating_sub(MAX_PROPOSALS)..];
         let founders = self.cluster_state.voters().map(|voter| mark(FOUNDER, voter.as_u64()));
         let ids = proposals.iter().copied().chain(founders).chain([END]);
-        self.recent_outcomes = BoundedMap::from(ids.map(|id| (id, Outcome::OutcomeUnknown)).collect::<Vec<_>>());
+        self.recent_outcomes = BoundedMap::from(ids.map(|id| (id, ControlOutcome::OutcomeUnknown)).collect::<Vec<_>>());
     }
 
     fn marks(&self, counter: u64) -> impl Iterator<Item = ProposalId> {

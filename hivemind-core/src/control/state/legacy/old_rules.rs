@@ -8,12 +8,13 @@ use super::formats::{self, Command as Old};
 use super::{ReplicatedState, converted_id};
 use crate::control::state::join::validate_join;
 use crate::control::state::{DecidedEvent, Decision, features, neighborhoods};
+use crate::control_outcome::ControlOutcome;
 use crate::ids::{Digest256, NodeId, PublicKey};
 use crate::keys::{Keys, Purpose, Signature};
 use crate::time::Timestamp;
 use crate::wire::access::{Enrollment, SignedEnrollment};
 use crate::wire::codec;
-use crate::wire::command::{Outcome, Proposal};
+use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Event;
 use crate::wire::feature::FeatureName;
@@ -81,7 +82,7 @@ pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOper
     if state.recent_outcomes.get(&proposal.id).is_some() {
         return;
     }
-    state.recent_outcomes.insert(proposal.id, Outcome::OutcomeUnknown);
+    state.recent_outcomes.insert(proposal.id, ControlOutcome::OutcomeUnknown);
     state.log_time = state.log_time.max(proposal.time);
     // No command of that version has an event with a detail.
     let event_of = |decided: Option<DecidedEvent>| decided.map(|decided| decided.event);
@@ -89,9 +90,11 @@ pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOper
         ControlOperation::Join(request) => join(state, request, keys),
         ControlOperation::UpdateMember { node, features, .. } => update_features(state, *node, features),
         // Today, this would mark a voter as failed.
-        ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => {
-            state.cluster_state.require_member(*node).map(|_| Some(Event::Restarting { node: *node, until: state.log_time }))
-        }
+        ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => state
+            .cluster_state
+            .require_member(*node)
+            .map(|_| Some(Event::Restarting { node: *node, until: state.log_time }))
+            .map_err(Into::into),
         ControlOperation::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified).map(event_of),
         // These had no event.
         ControlOperation::RevokeToken { .. } | ControlOperation::RevokeEnrollment { .. } => {

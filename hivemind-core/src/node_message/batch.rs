@@ -6,19 +6,18 @@ use serde::{Deserialize, Serialize};
 use super::items::{self, Item, ItemWriter, Items};
 use crate::ids::Index;
 use crate::message::{GroupOutcome, GroupRequest};
-use crate::raft::NotApplied;
 use crate::wire::access::PresentedSecret;
 
 /// The maximum size of one command in bytes.
 pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
 /// The maximum number of commands in a batch.
-pub(super) const MAX_COMMANDS: usize = 256;
+pub(crate) const MAX_COMMANDS: usize = 256;
 /// The maximum number of batches for whose outcomes a sender waits.
-pub(super) const MAX_OPEN_BATCHES: usize = 16;
+pub(crate) const MAX_OPEN_BATCHES: usize = 16;
 
 /// Identifies the channel of one process to one group. It outlives a node id. Only the voters learn it, so no other member can use it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct SenderId(pub(super) u128);
+pub(crate) struct SenderId(pub(crate) u128);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Batch {
@@ -40,9 +39,9 @@ pub(crate) enum Form {
 pub(crate) struct Head {
     pub(crate) sender: SenderId,
     /// The numbers of the earlier batches that the sender may still repeat.
-    pub(super) open: Vec<u64>,
+    pub(crate) open: Vec<u64>,
     /// From the command in each of these places on, this credential counts. The first commands have the rights of the node. Empty in the log.
-    pub(super) credentials: Vec<(usize, Option<PresentedSecret>)>,
+    pub(crate) credentials: Vec<(usize, Option<PresentedSecret>)>,
 }
 
 impl Batch {
@@ -60,7 +59,7 @@ impl Batch {
     }
 
     /// Whether a correct node can have sent it.
-    pub(super) fn is_valid(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         let Form::Many(head) = &self.form else { return true };
         let is_within_limits = head.open.len() < MAX_OPEN_BATCHES && head.credentials.len() <= MAX_COMMANDS;
         items::are_bodies(&self.commands) && (1..=MAX_COMMANDS).contains(&self.len()) && is_within_limits
@@ -122,17 +121,6 @@ pub(crate) enum BatchOutcome {
     Each(Outcomes),
 }
 
-impl From<NotApplied> for BatchOutcome {
-    fn from(reason: NotApplied) -> Self {
-        BatchOutcome::Whole(match reason {
-            NotApplied::NoLeader => GroupOutcome::NoLeader,
-            NotApplied::Busy => GroupOutcome::Busy,
-            NotApplied::TooLarge { bytes, limit } => GroupOutcome::TooLarge { bytes: bytes as u64, limit: limit as u64 },
-            NotApplied::Unknown => GroupOutcome::Unknown,
-        })
-    }
-}
-
 /// The outcomes of consecutive commands of a batch. If results are large, the sender fetches them in several parts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outcomes {
@@ -155,7 +143,7 @@ impl Outcomes {
     }
 
     /// Removes the first outcome.
-    pub(super) fn pop(&mut self) -> Option<GroupOutcome> {
+    pub(crate) fn pop(&mut self) -> Option<GroupOutcome> {
         let mut items = Items(std::mem::take(&mut self.results));
         let item = items.next()?;
         self.results = items.0;

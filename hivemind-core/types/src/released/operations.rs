@@ -1,31 +1,32 @@
-//! The encoding of a [`ControlOperation`] in the log and in frames. Released versions read a [`Command`] there.
+//! The disguises of eighteen operations, and the conversions between [`ControlOperation`] and [`Command`].
 //!
-//! | operation | command |
+//! | operation | is encoded as |
 //! |---|---|
-//! | one of the first release | the variant with the same name |
-//! | a hold on a feature, and its release | one about a credential, because every version must apply it (`feature_hold.rs`) |
-//! | any other | an [`Extension`] in the fields of `AnnounceCa`. It needs a feature, so an older voter never sees it |
+//! | a hold on a feature, and its release | an operation on a credential, because every version must apply it (`feature_hold.rs`) |
+//! | an [`Extension`] | `AnnounceCa`, in its fields. It needs a feature, so an older voter never sees it |
+//! | any other | itself ([`OperationLayout`]) |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::access::{Credential, CredentialId, Label, NodePermissions};
-use super::certificate_authority::{CertificateBytes, NextCa};
-use super::command::{Command, Refusal};
-use super::control_operation::ControlOperation;
-use super::region::RegionName;
-use super::site::SiteName;
-use super::timing::{Reboot, Timing};
-use super::{codec, feature, feature_hold};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
+use crate::wire::access::{Credential, CredentialId, Label, NodePermissions};
+use crate::wire::certificate_authority::{CertificateBytes, NextCa};
+use crate::wire::command::{Command, Refusal};
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::operation_layout::OperationLayout;
+use crate::wire::region::RegionName;
+use crate::wire::site::SiteName;
+use crate::wire::timing::{Reboot, Timing};
+use crate::wire::{codec, feature, feature_hold};
 
 /// Marks an [`Extension`]. A certificate in DER begins with another byte.
 const MARKER: &[u8] = b"later command";
 
-/// The layout of the operations that [`Command`] lacks. Add variants at the end.
-#[derive(Serialize, Deserialize)]
+/// The layout of the operations that versions 0.1.1 and 0.1.2 added. It gets no further variants.
+#[derive(Debug, Serialize, Deserialize)]
 enum Extension {
     AdoptRegion { node: NodeId, name: RegionName, size: u8, group: GroupId, voters: BTreeSet<NodeId> },
     ContinueRegion { node: NodeId, name: RegionName, size: u8, replaces: Option<GroupId> },
@@ -47,20 +48,20 @@ enum Extension {
 
 impl Serialize for ControlOperation {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let command = Command::try_from(self.clone()).map_err(serde::ser::Error::custom)?;
-        command.serialize(serializer)
+        let disguised = disguise(self).map_err(serde::ser::Error::custom)?;
+        OperationLayout::serialize(disguised.as_ref().unwrap_or(self), serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for ControlOperation {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Command::deserialize(deserializer).map(Self::from)
+        OperationLayout::deserialize(deserializer).map(reveal)
     }
 }
 
 impl From<Command> for ControlOperation {
     fn from(command: Command) -> Self {
-        match command {
+        reveal(match command {
             Command::Join(signed) => Self::Join(signed),
             Command::Leave { node, reason } => Self::Leave { node, reason },
             Command::AnnounceRestart { node, grace } => Self::AnnounceRestart { node, grace },
@@ -71,10 +72,8 @@ impl From<Command> for ControlOperation {
             Command::RevokeToken { id } => Self::RevokeToken { id },
             Command::Enroll(signed) => Self::Enroll(signed),
             Command::RevokeEnrollment { key } => Self::RevokeEnrollment { key },
-            Command::CreateCredential { id, credential } => {
-                decode_hold(id, &credential).unwrap_or(Self::CreateCredential { id, credential })
-            }
-            Command::RevokeCredential { id } => decode_release(id).unwrap_or(Self::RevokeCredential { id }),
+            Command::CreateCredential { id, credential } => Self::CreateCredential { id, credential },
+            Command::RevokeCredential { id } => Self::RevokeCredential { id },
             Command::EnableFeature { feature } => Self::EnableFeature { feature },
             Command::UpdateMember { node, roles, voter_eligible, features } => Self::UpdateMember { node, roles, voter_eligible, features },
             Command::SetPermissions { key, permissions } => Self::SetPermissions { key, permissions },
@@ -82,7 +81,7 @@ impl From<Command> for ControlOperation {
             Command::AddVoter { node } => Self::AddVoter { node },
             Command::RemoveVoter { node } => Self::RemoveVoter { node },
             Command::TransferLeadership { target } => Self::TransferLeadership { target },
-            Command::AnnounceCa { present, next } => decode_extension(&present, &next).unwrap_or(Self::AnnounceCa { present, next }),
+            Command::AnnounceCa { present, next } => Self::AnnounceCa { present, next },
             Command::ReportCaKey { node, authority } => Self::ReportCaKey { node, authority },
             Command::RetireCa { early } => Self::RetireCa { early },
             Command::ExpireRestart { node } => Self::ExpireRestart { node },
@@ -96,12 +95,12 @@ impl From<Command> for ControlOperation {
             Command::AcknowledgeRecovery => Self::AcknowledgeRecovery,
             Command::SwitchGrants { are_on } => Self::SwitchGrants { are_on },
             Command::SetClockBack { to } => Self::SetClockBack { to },
-        }
+        })
     }
 }
 
 impl TryFrom<ControlOperation> for Command {
-    /// [`Refusal::Invalid`]: the operation is too large for its encoding. The caller is at fault.
+    /// [`Refusal::Invalid`]: the operation is too large for its disguise, or newer than version 0.1.2. The caller is at fault.
     type Error = Refusal;
 
     fn try_from(operation: ControlOperation) -> Result<Self, Refusal> {
@@ -141,47 +140,77 @@ impl TryFrom<ControlOperation> for Command {
             ControlOperation::AcknowledgeRecovery => Self::AcknowledgeRecovery,
             ControlOperation::SwitchGrants { are_on } => Self::SwitchGrants { are_on },
             ControlOperation::SetClockBack { to } => Self::SetClockBack { to },
-            ControlOperation::AdoptRegion { node, name, size, group, voters } => {
-                encode_extension(&Extension::AdoptRegion { node, name, size, group, voters })?
-            }
-            ControlOperation::ContinueRegion { node, name, size, replaces } => {
-                encode_extension(&Extension::ContinueRegion { node, name, size, replaces })?
-            }
-            ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring } => {
-                encode_extension(&Extension::IssueCredential { id, credential, ttl, is_for_monitoring })?
-            }
-            ControlOperation::RenewCredential { id, ttl } => encode_extension(&Extension::RenewCredential { id, ttl })?,
-            ControlOperation::RotateCredential { id, hash, overlap } => {
-                encode_extension(&Extension::RotateCredential { id, hash, overlap })?
-            }
-            ControlOperation::ExpireCredential { id } => encode_extension(&Extension::ExpireCredential { id })?,
-            ControlOperation::SetTiming { timing } => encode_extension(&Extension::SetTiming { timing })?,
-            ControlOperation::ReleaseTies { node, down_since } => encode_extension(&Extension::ReleaseTies { node, down_since })?,
-            ControlOperation::ReportReboot { node, reboot } => encode_extension(&Extension::ReportReboot { node, reboot })?,
-            ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
-                encode_extension(&Extension::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after })?
-            }
-            ControlOperation::ForgetHost { key, absence } => encode_extension(&Extension::ForgetHost { key, absence })?,
-            ControlOperation::ConfirmRunsEnded { through } => encode_extension(&Extension::ConfirmRunsEnded { through })?,
-            ControlOperation::MarkCutOff { node } => encode_extension(&Extension::MarkCutOff { node })?,
-            ControlOperation::SetLeaderSite { region, site } => encode_extension(&Extension::SetLeaderSite { region, site })?,
-            ControlOperation::FixTokenSite { id, site } => encode_extension(&Extension::FixTokenSite { id, site })?,
-            ControlOperation::FixHostSite { key, site } => encode_extension(&Extension::FixHostSite { key, site })?,
-            ControlOperation::HoldFeature { feature } => {
-                Self::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
-            }
-            ControlOperation::ReleaseFeature { feature } => Self::RevokeCredential { id: feature_hold::id(&feature) },
+            later => match disguise(&later)? {
+                Some(disguised) => Self::try_from(disguised)?,
+                None => return Err(Refusal::Invalid { reason: "this operation has no `Command`; propose the `ControlOperation`".into() }),
+            },
         })
     }
 }
 
-fn encode_extension(extension: &Extension) -> Result<Command, Refusal> {
+/// Checks that an operation can be encoded.
+///
+/// # Errors
+/// [`Refusal::Invalid`]: it is too large for its disguise. The caller is at fault.
+pub fn check_encoding(operation: &ControlOperation) -> Result<(), Refusal> {
+    disguise(operation)?;
+    Ok(())
+}
+
+/// The operation whose bytes this one has. `None` if it is encoded as what it is.
+fn disguise(operation: &ControlOperation) -> Result<Option<ControlOperation>, Refusal> {
+    let disguised = match operation.clone() {
+        ControlOperation::AdoptRegion { node, name, size, group, voters } => {
+            encode_extension(&Extension::AdoptRegion { node, name, size, group, voters })?
+        }
+        ControlOperation::ContinueRegion { node, name, size, replaces } => {
+            encode_extension(&Extension::ContinueRegion { node, name, size, replaces })?
+        }
+        ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring } => {
+            encode_extension(&Extension::IssueCredential { id, credential, ttl, is_for_monitoring })?
+        }
+        ControlOperation::RenewCredential { id, ttl } => encode_extension(&Extension::RenewCredential { id, ttl })?,
+        ControlOperation::RotateCredential { id, hash, overlap } => encode_extension(&Extension::RotateCredential { id, hash, overlap })?,
+        ControlOperation::ExpireCredential { id } => encode_extension(&Extension::ExpireCredential { id })?,
+        ControlOperation::SetTiming { timing } => encode_extension(&Extension::SetTiming { timing })?,
+        ControlOperation::ReleaseTies { node, down_since } => encode_extension(&Extension::ReleaseTies { node, down_since })?,
+        ControlOperation::ReportReboot { node, reboot } => encode_extension(&Extension::ReportReboot { node, reboot })?,
+        ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
+            encode_extension(&Extension::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after })?
+        }
+        ControlOperation::ForgetHost { key, absence } => encode_extension(&Extension::ForgetHost { key, absence })?,
+        ControlOperation::ConfirmRunsEnded { through } => encode_extension(&Extension::ConfirmRunsEnded { through })?,
+        ControlOperation::MarkCutOff { node } => encode_extension(&Extension::MarkCutOff { node })?,
+        ControlOperation::SetLeaderSite { region, site } => encode_extension(&Extension::SetLeaderSite { region, site })?,
+        ControlOperation::FixTokenSite { id, site } => encode_extension(&Extension::FixTokenSite { id, site })?,
+        ControlOperation::FixHostSite { key, site } => encode_extension(&Extension::FixHostSite { key, site })?,
+        ControlOperation::HoldFeature { feature } => {
+            ControlOperation::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
+        }
+        ControlOperation::ReleaseFeature { feature } => ControlOperation::RevokeCredential { id: feature_hold::id(&feature) },
+        _ => return Ok(None),
+    };
+    Ok(Some(disguised))
+}
+
+/// The reverse of [`disguise`].
+fn reveal(operation: ControlOperation) -> ControlOperation {
+    let revealed = match &operation {
+        ControlOperation::AnnounceCa { present, next } => decode_extension(present, next),
+        ControlOperation::CreateCredential { id, credential } => decode_hold(*id, credential),
+        ControlOperation::RevokeCredential { id } => decode_release(*id),
+        _ => None,
+    };
+    revealed.unwrap_or(operation)
+}
+
+fn encode_extension(extension: &Extension) -> Result<ControlOperation, Refusal> {
     let bytes = codec::encode(extension);
     let Ok(body) = CertificateBytes::new(&bytes) else {
         return Err(Refusal::Invalid { reason: format!("the command has {} bytes, more than {}", bytes.len(), CertificateBytes::MAX) });
     };
     let marker = CertificateBytes::new(MARKER).expect("the marker has a few bytes");
-    Ok(Command::AnnounceCa { present: marker.clone(), next: NextCa { certificate: body, cross_certificate: marker } })
+    Ok(ControlOperation::AnnounceCa { present: marker.clone(), next: NextCa { certificate: body, cross_certificate: marker } })
 }
 
 fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<ControlOperation> {
@@ -266,9 +295,33 @@ mod tests {
     }
 
     #[test]
+    fn each_extension_keeps_the_bytes_of_an_announcement() {
+        let samples = Sampler::new(&[]).samples::<Extension>();
+        let kinds: BTreeSet<u8> = samples.iter().map(|(_, extension)| codec::encode(extension)[0]).collect();
+        assert_eq!(kinds.len(), 16, "a new operation belongs in `OperationLayout`");
+        for (name, extension) in samples {
+            let body = codec::encode(&codec::encode(&extension));
+            let bytes = [b"\x13\x0dlater command", &body[..], b"\x0dlater command"].concat();
+            let operation = codec::decode::<ControlOperation, { 1 << 20 }>(&bytes).unwrap();
+            assert_eq!(format!("{operation:?}"), format!("{extension:?}"));
+            assert_eq!(codec::encode(&operation), bytes, "{name}");
+            assert_eq!(codec::encode(&Command::try_from(operation).unwrap()), bytes, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_hold_keeps_the_bytes_of_a_credential() {
+        let feature = feature::FeatureName::new("region-copies").unwrap();
+        let id = b"\xfd\xf0\xf0\xf9\x8d\xab\xd7\xda\x0a";
+        let hold = [b"\x0a", &id[..], b"\x21hold on the feature region-copies", b"region-copies", &[0; 21]].concat();
+        assert_eq!(codec::encode(&ControlOperation::HoldFeature { feature: feature.clone() }), hold);
+        assert_eq!(codec::encode(&ControlOperation::ReleaseFeature { feature }), [b"\x0b", &id[..]].concat());
+    }
+
+    #[test]
     fn each_extension_needs_a_known_feature() {
         for (name, extension) in Sampler::new(&[]).samples::<Extension>() {
-            let required = ControlOperation::from(encode_extension(&extension).unwrap()).required_feature();
+            let required = reveal(encode_extension(&extension).unwrap()).required_feature();
             assert!(feature::KNOWN.iter().any(|(known, _)| Some(*known) == required), "{name}");
         }
     }
@@ -290,6 +343,7 @@ mod tests {
         let name = RegionName::new("eu").unwrap();
         let voters = (1..3000).map(NodeId::from_u64).collect();
         let operation = ControlOperation::AdoptRegion { node: NodeId::NONE, name, size: 3, group: GroupId(2), voters };
+        assert!(matches!(check_encoding(&operation), Err(Refusal::Invalid { .. })));
         assert!(matches!(Command::try_from(operation), Err(Refusal::Invalid { .. })));
     }
 }

@@ -229,7 +229,7 @@ impl Machine {
     /// See [`MachineInput::StartSurvey`].
     #[deprecated(since = "0.1.2", note = "use `MachineInput::StartSurvey`")]
     pub fn start_survey(&mut self) -> SurveyId {
-        let id = self.surveys.start(&survey_view!(self), &mut context!(self));
+        let id = self.begin_survey();
         self.process_outputs();
         id
     }
@@ -237,7 +237,7 @@ impl Machine {
     /// See [`MachineInput::PollSurvey`].
     #[deprecated(since = "0.1.2", note = "use `MachineInput::PollSurvey`")]
     pub fn poll_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
-        let result = self.surveys.poll(id, &survey_view!(self), &mut context!(self));
+        let result = self.continue_survey(id);
         self.process_outputs();
         result
     }

@@ -9,7 +9,7 @@ use crate::message::GroupOutcome;
 use crate::wire::codec;
 
 /// The size of an item without its content, in bytes.
-pub(super) const ITEM_OVERHEAD: usize = size_of::<u32>();
+pub(crate) const ITEM_OVERHEAD: usize = size_of::<u32>();
 const REFUSAL: u32 = 1 << 31;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(crate) enum Item {
 }
 
 /// Returns the items of a buffer, up to the first invalid one.
-pub(crate) struct Items(pub(super) Bytes);
+pub(crate) struct Items(pub(crate) Bytes);
 
 /// Removes the first item from a buffer. Returns whether it is a refusal, and its content.
 fn take<'a>(buffer: &mut &'a [u8]) -> Option<(bool, &'a [u8])> {
@@ -32,12 +32,12 @@ fn take<'a>(buffer: &mut &'a [u8]) -> Option<(bool, &'a [u8])> {
     Some((prefix & REFUSAL != 0, content))
 }
 
-pub(super) fn count(mut buffer: &[u8]) -> usize {
+pub(crate) fn count(mut buffer: &[u8]) -> usize {
     std::iter::from_fn(|| take(&mut buffer)).count()
 }
 
 /// Whether a buffer has only whole items, and no refusal.
-pub(super) fn are_bodies(mut buffer: &[u8]) -> bool {
+pub(crate) fn are_bodies(mut buffer: &[u8]) -> bool {
     std::iter::from_fn(|| take(&mut buffer)).all(|(is_refusal, _)| !is_refusal) && buffer.is_empty()
 }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::command::Command;
-use super::control_operation::ControlOperation;
-use super::region::RegionName;
 use crate::ids::{GroupId, NodeId};
+use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::region::RegionName;
 
 /// The operations that version 0.1.1 added. This enum cannot grow: [`ControlOperation`] has all operations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

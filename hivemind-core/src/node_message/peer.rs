@@ -1,26 +1,16 @@
 //! What the voters of a region tell each other about their disks and their copies.
-//!
-//! Released programs match [`GroupMessage`] exhaustively, so it cannot get variants. Only the codec here knows that these messages have the
-//! bytes of a query with the number 0, which no request has.
 
-use hivemind_records::later::{decode_room, encode_room};
+use bytes::Bytes;
 use hivemind_records::repair::{Answer, Question};
 use serde::{Deserialize, Serialize};
 
 use super::copy_report::CopyReport;
-use crate::context::Context;
-use crate::frame::{Channel, STREAM_LIMIT};
-use crate::ids::{Digest256, GroupId, NodeId, ProposalId};
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest, Message};
-use crate::wire::codec;
+use crate::ids::{Digest256, NodeId};
 
-const MARKER: u8 = 203;
-/// The decoder counts each integer with its full width.
-const MAX_BYTES: usize = 4 * STREAM_LIMIT;
 /// The machine handles no longer message itself. Only the worker of a replica decodes those.
 const MAX_SHORT_BYTES: usize = 128;
 
-/// All but the first variant need the feature `records-3`. Add variants at the end.
+/// All but the first variant need the feature `records-3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PeerMessage {
     /// To the leader: the [room](hivemind_records::store::Files::room) on the disk of the sender.
@@ -72,27 +62,17 @@ pub(crate) enum PeerMessage {
     },
 }
 
-impl PeerMessage {
-    pub(crate) fn send(&self, group: GroupId, to: NodeId, ctx: &mut Context<'_>) {
-        let body = if let PeerMessage::Room(bytes) = self { encode_room(*bytes) } else { codec::encode(&(MARKER, self)) };
-        let channel = Channel::for_size(body.len());
-        let id = ProposalId { node: ctx.node, boot: ctx.boot, counter: 0 };
-        ctx.send(to, channel, Message::Group { group, message: GroupMessage::Query { id, query: body.into(), is_linearizable: false } });
-    }
+/// An answer can have megabytes of records. So it passes the machine as bytes, and the workers of the replicas convert it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct EncodedPeerMessage(pub(crate) Bytes);
 
-    /// The encoded peer message in a message. `None` for any other one.
-    pub(crate) fn bytes_in(message: &GroupMessage<GroupRequest, GroupOutcome>) -> Option<&bytes::Bytes> {
-        let GroupMessage::Query { id: ProposalId { counter: 0, .. }, query: GroupRequest { body, .. }, .. } = message else { return None };
-        (body.starts_with(&[MARKER]) || decode_room(body).is_some()).then_some(body)
-    }
-
-    /// The peer message in a message, if it is short.
-    pub(crate) fn short_in(message: &GroupMessage<GroupRequest, GroupOutcome>) -> Option<Self> {
-        Self::decode(Self::bytes_in(message).filter(|bytes| bytes.len() <= MAX_SHORT_BYTES)?)
-    }
-
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        decode_room(bytes).map(PeerMessage::Room).or_else(|| codec::decode::<_, MAX_BYTES>(bytes.strip_prefix(&[MARKER])?).ok())
+impl EncodedPeerMessage {
+    /// `None` if it is long or malformed.
+    pub(crate) fn decode_if_short(&self) -> Option<PeerMessage> {
+        if self.0.len() > MAX_SHORT_BYTES {
+            return None;
+        }
+        self.decode()
     }
 }
 

@@ -3,12 +3,12 @@
 //! A hold matters while older versions share the log, so it cannot have a new encoding. It is stored as a credential without rights and
 //! without a secret, which every version keeps.
 
-use super::access::{Credential, CredentialId, Label};
-use super::command::Command;
-use super::feature::FeatureName;
-use super::grants::Grants;
 use crate::ids::Digest256;
 use crate::keys::hash;
+use crate::wire::access::{Credential, CredentialId, Label};
+use crate::wire::command::Command;
+use crate::wire::feature::FeatureName;
+use crate::wire::grants::Grants;
 
 /// The label of a hold is this text and the name of the feature.
 const LABEL_PREFIX: &str = "hold on the feature ";
@@ -34,7 +34,7 @@ pub fn hold(feature: &FeatureName) -> Command {
 }
 
 /// The command that releases a hold. Without a hold, it is refused with
-/// [`Refusal::NoSuchCredential`](super::command::Refusal::NoSuchCredential).
+/// [`Refusal::NoSuchCredential`](crate::wire::command::Refusal::NoSuchCredential).
 #[deprecated(since = "0.1.2", note = "use `ControlOperation::ReleaseFeature`")]
 pub fn release(feature: &FeatureName) -> Command {
     Command::RevokeCredential { id: id(feature) }

@@ -1,0 +1,11 @@
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+
+pub use crate::released::operations::check_encoding;
+
+/// Deserializes a free text from another node as short, printable ASCII.
+///
+/// # Errors
+/// The error of the deserializer.
+pub fn printable<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    crate::wire::codec::printable(from)
+}
