@@ -234,15 +234,10 @@ pub(crate) fn operator_change_key(index: u64) -> Bytes {
 
 /// The format number that the data of a node needs in this cluster. A release that lacks an enabled feature refuses that number.
 pub fn stored_format(state: &ClusterState) -> u32 {
-    let format_of = |name: &FeatureName| {
-        if matches!(
-            name.as_str(),
-            feature::RECORDS_3 | feature::CREDENTIALS_2 | feature::SERVICES_2 | feature::HOSTS_2 | feature::SITES | feature::TIMING
-        ) {
-            3
-        } else {
-            2
-        }
+    let format_of = |name: &FeatureName| match name.as_str() {
+        feature::V0_1_3 => 4,
+        feature::RECORDS_3 | feature::CREDENTIALS_2 | feature::SERVICES_2 | feature::HOSTS_2 | feature::SITES | feature::TIMING => 3,
+        _ => 2,
     };
     state.features().iter().map(format_of).max().unwrap_or(1)
 }

@@ -115,7 +115,7 @@ fn the_comparison_of_encodings_finds_each_kind_of_change() {
 
 #[test]
 fn every_required_feature_is_known() {
-    let known = crate::wire::feature::KNOWN.map(|(name, _)| name);
+    let known: Vec<&str> = crate::wire::feature::ALL.iter().map(|(name, _)| *name).collect();
     for (name, command) in Sampler::new(&[]).samples::<ControlOperation>() {
         assert!(command.required_feature().is_none_or(|feature| known.contains(&feature)), "{name} needs an unknown feature");
     }

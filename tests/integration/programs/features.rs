@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use hivemind_api::model::FeatureStates;
-use hivemind_core::wire::feature::RECORDS_2;
+use hivemind_api::model::{FeatureState, FeatureStates};
+use hivemind_core::wire::feature::{self, RECORDS_2, V0_1_3};
 use hivemind_node::http::model::Credentials;
 use hivemind_test_support::host::Host;
 
@@ -23,8 +23,37 @@ fn a_new_cluster_has_all_features() {
     let (voter, _daemon) = Host::first_voter();
     let listed: FeatureStates = voter.hivemind(&["features", "list", "--json"]).json();
     assert!(!listed.features.is_empty() && listed.features.iter().all(|state| state.feature.enabled), "{listed:?}");
-    assert_eq!(folder_format(&voter), "3");
+    assert_eq!(folder_format(&voter), "4");
     assert_eq!(voter.hivemind(&["features", "hold", RECORDS_2]).status, 1, "it is too late");
+    assert_eq!(voter.hivemind(&["features", "hold", "--all"]).status, 1, "it must not promise a way back");
+    voter.hivemind(&["features", "enable", "--all"]).success();
+}
+
+#[test]
+fn one_command_holds_releases_or_enables_all_pending_features() {
+    let voter = Host::new();
+    voter.init_with(&["--hold-features"]).success();
+    let _daemon = voter.start_daemon();
+    let features = |arguments: &[&str]| voter.hivemind(&[&["features"], arguments].concat());
+    let wait_until_all = |holds: fn(&FeatureState) -> bool| {
+        voter.poll(&["features", "list"], |listed: &FeatureStates| listed.features.iter().all(holds));
+    };
+    wait_until_all(|state| state.due_in_s.is_some());
+    assert_eq!(features(&["enable"]).status, 2);
+    assert_eq!(features(&["enable", "--all", V0_1_3]).status, 2);
+
+    features(&["release", "--all"]).success();
+    wait_until_all(|state| !state.held);
+    assert!(features(&["hold", V0_1_3]).stderr.contains("hold --all"));
+    assert_eq!(features(&["enable", "--all"]).status, 1);
+    features(&["hold", "--all"]).success();
+    wait_until_all(|state| state.held && !state.feature.enabled);
+
+    features(&["release", "--all"]).success();
+    features(&["enable", RECORDS_2]).success();
+    let enabled: serde_json::Value = features(&["enable", "--all", "--json"]).json();
+    assert_eq!(enabled["features"].as_array().unwrap().len(), feature::ALL.len() - 1);
+    wait_until_all(|state| state.feature.enabled);
 }
 
 #[test]

@@ -322,7 +322,7 @@ mod tests {
     fn each_extension_needs_a_known_feature() {
         for (name, extension) in Sampler::new(&[]).samples::<Extension>() {
             let required = reveal(encode_extension(&extension).unwrap()).required_feature();
-            assert!(feature::KNOWN.iter().any(|(known, _)| Some(*known) == required), "{name}");
+            assert!(feature::ALL.iter().any(|(known, _)| Some(*known) == required), "{name}");
         }
     }
 

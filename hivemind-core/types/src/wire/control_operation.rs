@@ -386,7 +386,7 @@ impl ControlOperation {
         )
     }
 
-    /// The optional feature ([`feature::KNOWN`]) that must be enabled before this operation can be proposed.
+    /// The optional feature ([`feature::ALL`]) that must be enabled before this operation can be proposed.
     ///
     /// A voter stops at a committed operation that it does not know. Each operation that is added after a release therefore needs
     /// a feature: the cluster can only enable it when all members know the operation. `None`: every release knows the operation.

@@ -9,8 +9,8 @@
 //! [holds it back](super::feature_hold).
 //!
 //! # Changing the protocol after a release
-//! All voters must give a command the same effect, whatever their versions. Two kinds of change therefore need a feature in
-//! [`KNOWN`]:
+//! All voters must give a command the same effect, whatever their versions. Two kinds of change therefore wait behind a feature.
+//! Each version has one for all its changes, such as [`V0_1_3`].
 //!
 //! - A new command, with its events: name the feature in
 //!   [`ControlOperation::required_feature`](super::control_operation::ControlOperation::required_feature).
@@ -66,8 +66,17 @@ pub const SITES: &str = "sites";
 /// A cluster can admit 131,072 hosts instead of 65,536.
 pub const MANY_HOSTS: &str = "many-hosts";
 
-/// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 10] = [
+/// All formats, messages and rules that version 0.1.2 does not know. The name of a feature cannot have dots.
+///
+/// It does not imply the features of earlier versions: an operator can hold each of them separately.
+pub const V0_1_3: &str = "v0-1-3";
+
+/// The features up to version 0.1.2. The length is a part of the type, so this list cannot grow.
+#[deprecated(since = "0.1.3", note = "it lacks the features of later versions; use `ALL`")]
+pub const KNOWN: [(&str, &str); 10] = *ALL.first_chunk().expect("no feature is ever removed");
+
+/// The names of the optional features of this build, each with a description for people. New ones are added at the end.
+pub const ALL: &[(&str, &str)] = &[
     (CREDENTIALS_2, "credentials with a lifetime, their rotation, and credentials for monitoring"),
     (HOSTS_2, "hosts that are down stay listed with their services; ephemeral hosts"),
     (MANY_HOSTS, "more than 65,536 hosts"),
@@ -78,6 +87,7 @@ pub const KNOWN: [(&str, &str); 10] = [
     (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),
     (SITES, "sites and ships; DNS servers and proxies find failed hosts without a quorum"),
     (TIMING, "sessions, bound entries and votes in regions outlast a short failure; a reboot ends sessions; the times can be set"),
+    (V0_1_3, "all that version 0.1.2 cannot read"),
 ];
 
 /// The name of a feature. It has the same alphabet as a section kind.
@@ -129,9 +139,9 @@ impl FeatureProgress {
     }
 }
 
-/// The names of all features in [`KNOWN`].
+/// The names of all features in [`ALL`].
 pub fn known() -> BTreeSet<FeatureName> {
-    KNOWN.iter().map(|(name, _)| FeatureName::new(name).expect("a known feature has a valid name")).collect()
+    ALL.iter().map(|(name, _)| FeatureName::new(name).expect("a known feature has a valid name")).collect()
 }
 
 /// Joins at most [`MAX_LACKING`] names with commas. Lists from other nodes may be longer.

@@ -1,9 +1,12 @@
 //! `hivemind features`: optional features of the cluster.
 
-use clap::Subcommand;
+use std::collections::BTreeSet;
+
+use clap::{Args, Subcommand};
 use hivemind_api::model::{FeatureResult, FeatureState, FeatureStates};
 use hivemind_api::text_table::table;
-use hivemind_core::wire::feature::FeatureName;
+use hivemind_core::wire::feature::{self, FeatureName};
+use serde_json::json;
 
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -21,34 +24,66 @@ pub enum FeaturesSubcommand {
     ///
     /// The cluster does this by itself when all hosts have supported the feature for a day. Afterwards, no host can go back to an older
     /// version.
-    #[command(after_help = "Example:\n  hivemind features enable NAME")]
-    Enable {
-        /// Name of the feature
-        #[arg(value_parser = FeatureName::new)]
-        name: FeatureName,
-    },
-    /// Keep the cluster from enabling a feature, so that hosts can still go back to an older version
-    #[command(after_help = "Example:\n  hivemind features hold NAME")]
-    Hold {
-        /// Name of the feature
-        #[arg(value_parser = FeatureName::new)]
-        name: FeatureName,
-    },
+    #[command(after_help = "Example:\n  hivemind features enable --all\n  hivemind features enable NAME")]
+    Enable(FeatureChoice),
+    /// Keep the cluster from enabling features, so that hosts can still go back to an older version
+    ///
+    /// Run it when the first host has the new version. A hold does not cover the features of later versions.
+    #[command(after_help = "Example:\n  hivemind features hold --all\n  hivemind features hold NAME")]
+    Hold(FeatureChoice),
     /// Release the hold on a feature. If all hosts have supported it for a day, the cluster enables it at once
-    #[command(after_help = "Example:\n  hivemind features release NAME")]
-    Release {
-        /// Name of the feature
-        #[arg(value_parser = FeatureName::new)]
-        name: FeatureName,
-    },
+    #[command(after_help = "Example:\n  hivemind features release --all\n  hivemind features release NAME")]
+    Release(FeatureChoice),
+}
+
+/// One feature, or all pending ones.
+#[derive(Clone, Debug, Args)]
+pub struct FeatureChoice {
+    /// Name of the feature
+    #[arg(value_parser = FeatureName::new, required_unless_present = "all")]
+    name: Option<FeatureName>,
+    /// All features that are not enabled yet
+    #[arg(long, conflicts_with = "name")]
+    all: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Action {
+    Enable,
+    Hold,
+    Release,
+}
+
+impl Action {
+    fn path(self, name: &str) -> String {
+        let verb = match self {
+            Action::Enable => "enable",
+            Action::Hold => "hold",
+            Action::Release => "release",
+        };
+        format!("{FEATURES}/{name}/{verb}")
+    }
+
+    fn describe(self, result: &FeatureResult) -> String {
+        let name = &result.feature;
+        match self {
+            Action::Enable => format!("enabled {name}; new members, and hosts that are stopped now, must support it\n"),
+            Action::Hold => format!("{name} is held back until you run `hivemind features release {name}`\n"),
+            Action::Release => format!("{name} is not held back; the cluster enables it when all hosts have supported it for a day\n"),
+        }
+    }
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &FeaturesSubcommand, printer: &Printer) -> Result<(), CliError> {
-    match subcommand {
-        FeaturesSubcommand::List => list(client, printer).await,
-        FeaturesSubcommand::Enable { name } => enable(client, name.as_str(), printer).await,
-        FeaturesSubcommand::Hold { name } => hold(client, name.as_str(), printer).await,
-        FeaturesSubcommand::Release { name } => release(client, name.as_str(), printer).await,
+    let (action, choice) = match subcommand {
+        FeaturesSubcommand::List => return list(client, printer).await,
+        FeaturesSubcommand::Enable(choice) => (Action::Enable, choice),
+        FeaturesSubcommand::Hold(choice) => (Action::Hold, choice),
+        FeaturesSubcommand::Release(choice) => (Action::Release, choice),
+    };
+    match &choice.name {
+        Some(name) => change_one(client, action, name.as_str(), printer).await,
+        None => change_all(client, action, printer).await,
     }
 }
 
@@ -82,21 +117,71 @@ fn row(FeatureState { feature, held, delayed_by, .. }: &FeatureState) -> Vec<Str
     vec![feature.name.clone(), state.to_owned(), lacking, feature.summary.clone().unwrap_or_default()]
 }
 
-async fn enable(client: &ApiClient, name: &str, printer: &Printer) -> Result<(), CliError> {
-    let result = post(client, name, "enable").await?;
-    printer.result(&result, |result| format!("enabled {}; new members, and hosts that are stopped now, must support it\n", result.feature))
+async fn change_one(client: &ApiClient, action: Action, name: &str, printer: &Printer) -> Result<(), CliError> {
+    let result = post(client, &action.path(name)).await?;
+    // The hold is committed, so a failure of this read must not fail the command.
+    if action == Action::Hold
+        && let Ok(listed) = client.get::<FeatureStates>(FEATURES).await
+        && listed.features.iter().any(|state| !state.feature.enabled && !state.held && state.feature.name != name)
+    {
+        printer.note("warning: other pending features are not held; to keep the way back open, run `hivemind features hold --all`");
+    }
+    printer.result(&result, |result| action.describe(result))
 }
 
-async fn hold(client: &ApiClient, name: &str, printer: &Printer) -> Result<(), CliError> {
-    let result = post(client, name, "hold").await?;
-    printer.result(&result, |_| format!("{name} is held back until you run `hivemind features release {name}`\n"))
+/// Sends one request for each feature, because the voters can still have an older version.
+async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Result<(), CliError> {
+    let listed: FeatureStates = client.get(FEATURES).await?;
+    let pending: Vec<&FeatureState> = listed.features.iter().filter(|state| !state.feature.enabled).collect();
+    match action {
+        Action::Enable => check_enabling(client, &pending).await?,
+        Action::Hold => check_holding(&listed)?,
+        Action::Release => {}
+    }
+
+    let mut results = Vec::new();
+    for state in pending {
+        match post(client, &action.path(&state.feature.name)).await {
+            Ok(result) => results.push(result),
+            Err(error) if results.is_empty() => return Err(error),
+            Err(error) => return Err(error.after("some features were changed before this error; the command can be repeated")),
+        }
+    }
+    if results.is_empty() {
+        printer.note("all features are enabled already");
+    }
+    printer.result(&json!({ "features": results }), |_| results.iter().map(|result| action.describe(result)).collect())
 }
 
-async fn release(client: &ApiClient, name: &str, printer: &Printer) -> Result<(), CliError> {
-    let result = post(client, name, "release").await?;
-    printer.result(&result, |_| format!("{name} is not held back; the cluster enables it when all hosts have supported it for a day\n"))
+/// Enabling cannot be undone, so it begins only if the cluster would accept each feature.
+async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result<(), CliError> {
+    if let Some(held) = pending.iter().find(|state| state.held) {
+        let name = &held.feature.name;
+        return Err(CliError::Refused(format!("the feature {name} is held back; first run `hivemind features release --all`")));
+    }
+    for state in pending {
+        post(client, &format!("{}?dry_run=true", Action::Enable.path(&state.feature.name))).await?;
+    }
+    Ok(())
 }
 
-async fn post(client: &ApiClient, name: &str, action: &str) -> Result<FeatureResult, CliError> {
-    client.post(&format!("{FEATURES}/{name}/{action}"), &serde_json::json!({})).await
+/// An operator takes success to mean that the hosts can go back. So this refuses a hold that comes too early or too late.
+fn check_holding(listed: &FeatureStates) -> Result<(), CliError> {
+    let names: BTreeSet<&str> = listed.features.iter().map(|state| state.feature.name.as_str()).collect();
+    if let Some((unknown, _)) = feature::ALL.iter().find(|(name, _)| !names.contains(name)) {
+        return Err(CliError::Refused(format!(
+            "this node does not know the feature {unknown} yet, so nothing was held; start the new version on one host, and run the \
+             command there"
+        )));
+    }
+    if listed.features.iter().all(|state| state.feature.enabled) {
+        let reason = "all features of this version are enabled, which cannot be undone; to hold those of a newer version, start it on \
+                      one host, and run the command there";
+        return Err(CliError::Refused(reason.to_owned()));
+    }
+    Ok(())
+}
+
+async fn post(client: &ApiClient, path: &str) -> Result<FeatureResult, CliError> {
+    client.post(path, &json!({})).await
 }

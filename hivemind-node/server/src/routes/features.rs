@@ -49,7 +49,7 @@ async fn features(request: &RequestContext) -> Result<Response, ApiError> {
         features.push(FeatureState {
             feature: Feature {
                 name: name.to_string(),
-                summary: feature::KNOWN.iter().find(|(known, _)| *known == name.as_str()).map(|(_, summary)| (*summary).to_owned()),
+                summary: feature::ALL.iter().find(|(known, _)| *known == name.as_str()).map(|(_, summary)| (*summary).to_owned()),
                 enabled: view.cluster_state.features().contains(&name),
                 unsupported_by: members_without(&view, &name).map(ToString::to_string).collect(),
             },
@@ -125,6 +125,8 @@ async fn change(request: &RequestContext, feature: &FeatureName, command: Contro
     }
     match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
         Ok(Outcome::Committed { position }) => {
+            // The client may list the features next.
+            request.app.handle.wait_until_visible(position).await;
             tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
             result(request, name, ActionOutcome::Committed, position.to_string())
         }
