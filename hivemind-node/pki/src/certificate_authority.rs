@@ -8,7 +8,7 @@ use hivemind_types::ids::{ClusterId, Digest256, NodeName};
 use hivemind_types::keys::hash;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-    PKCS_ED25519, SanType,
+    PKCS_ED25519, PublicKeyData, SanType,
 };
 use rustls::pki_types::CertificateDer;
 use thiserror::Error;
@@ -79,9 +79,13 @@ impl CertificateAuthority {
     /// Creates the CA that replaces this one, with a new key and a cross certificate signed by this CA.
     pub fn successor(&self) -> Result<Self, CaError> {
         let next = CertificateAuthority::new(self.cluster)?;
-        let certificate_params = ca_params(self.cluster, next.issuer.key(), 0)?;
-        let cross_certificate = certificate_params.signed_by(next.issuer.key(), &self.issuer)?.der().clone();
+        let cross_certificate = next.cross_certificate_from(&self.issuer)?;
         Ok(CertificateAuthority { cross_certificate: Some(cross_certificate), lifetime: self.lifetime, ..next })
+    }
+
+    /// Creates a certificate for the name and key of this CA, signed by another issuer.
+    pub(super) fn cross_certificate_from(&self, issuer: &Issuer<'_, KeyPair>) -> Result<CertificateDer<'static>, CaError> {
+        sign(ca_params(self.cluster, self.issuer.key(), 0)?, self.issuer.key(), issuer)
     }
 
     /// Sets the lifetime of issued certificates, instead of [`CERTIFICATE_LIFETIME`]. The minimum is one second.
@@ -142,7 +146,7 @@ impl CertificateAuthority {
         addresses: &[IpAddr],
     ) -> Result<Vec<CertificateDer<'static>>, CaError> {
         let certificate_params = self.certificate_params(name, addresses, SystemTime::now())?;
-        Ok(self.chain(certificate_params.signed_by(key, &self.issuer)?.der().clone()))
+        Ok(self.chain(sign(certificate_params, key, &self.issuer)?))
     }
 
     fn chain(&self, certificate: CertificateDer<'static>) -> Vec<CertificateDer<'static>> {
@@ -157,7 +161,7 @@ impl CertificateAuthority {
         now: SystemTime,
     ) -> Result<NodeIdentity, CaError> {
         let pair = KeyPair::try_from(keys.pkcs8())?;
-        let certificate = self.certificate_params(name, addresses, now)?.signed_by(&pair, &self.issuer)?.der().clone();
+        let certificate = sign(self.certificate_params(name, addresses, now)?, &pair, &self.issuer)?;
         Ok(NodeIdentity::from_parts(keys, self.chain(certificate), vec![self.certificate.clone()]))
     }
 
@@ -183,6 +187,12 @@ impl std::fmt::Debug for CertificateAuthority {
     }
 }
 
+/// Signs a certificate that is not self-signed. Strict clients refuse it unless it names the key of its issuer (RFC 5280 section 4.2.1.1).
+fn sign(mut params: CertificateParams, key: &impl PublicKeyData, issuer: &Issuer<'_, KeyPair>) -> Result<CertificateDer<'static>, CaError> {
+    params.use_authority_key_identifier_extension = true;
+    Ok(params.signed_by(key, issuer)?.der().clone())
+}
+
 pub(super) fn common_name(name: &str) -> DistinguishedName {
     let mut names = DistinguishedName::new();
     names.push(DnType::CommonName, name);
@@ -195,7 +205,7 @@ pub(super) const ROOT_PATH_LENGTH: u8 = 1;
 /// Returns the parameters of a CA certificate.
 ///
 /// The name contains a part of the key's hash, so that programs can distinguish two CAs of one cluster.
-pub(super) fn ca_params(cluster: ClusterId, key: &KeyPair, depth: u8) -> Result<CertificateParams, rcgen::Error> {
+fn ca_params(cluster: ClusterId, key: &KeyPair, depth: u8) -> Result<CertificateParams, rcgen::Error> {
     let mut certificate_params = CertificateParams::default();
     let raw: &[u8] = key.public_key_raw();
     let number = u32::from_be_bytes(*hash(&[raw]).0.first_chunk().expect("32 bytes"));

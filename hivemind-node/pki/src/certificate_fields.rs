@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 use hivemind_types::ids::{ClusterId, PublicKey};
 use rustls::pki_types::{CertificateDer, ServerName};
 use webpki::EndEntityCert;
+use x509_parser::extensions::ParsedExtension;
 use x509_parser::parse_x509_certificate;
 use x509_parser::time::ASN1Time;
 
@@ -40,6 +41,12 @@ pub fn is_ca_certificate(certificate: &CertificateDer<'static>) -> bool {
 /// Returns whether a CA certificate is self-signed. A cross certificate is not.
 pub fn is_self_signed(certificate: &CertificateDer<'_>) -> bool {
     EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.issuer() == parsed.subject())
+}
+
+/// Whether a certificate has an Authority Key Identifier, which strict clients need. Versions up to 0.1.2 issue certificates without one.
+pub fn has_authority_key_id(certificate: &CertificateDer<'_>) -> bool {
+    let Ok((_, parsed)) = parse_x509_certificate(certificate) else { return false };
+    parsed.iter_extensions().any(|extension| matches!(extension.parsed_extension(), ParsedExtension::AuthorityKeyIdentifier(_)))
 }
 
 /// Whether a certificate contains an IP address.

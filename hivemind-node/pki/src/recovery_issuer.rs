@@ -2,7 +2,7 @@
 
 use rcgen::{CertificateParams, Issuer, KeyPair};
 
-use super::certificate_authority::{CaError, CertificateAuthority, ca_params, common_name};
+use super::certificate_authority::{CaError, CertificateAuthority, common_name};
 use crate::node_keys::Ed25519Keys;
 use crate::peer_verifier::RECOVERY_KEY_NAME;
 
@@ -15,7 +15,7 @@ impl CertificateAuthority {
         let mut issuer_params = CertificateParams::default();
         issuer_params.distinguished_name = common_name(RECOVERY_KEY_NAME);
         let issuer = Issuer::new(issuer_params, KeyPair::try_from(recovery_key.pkcs8())?);
-        let cross_certificate = ca_params(self.cluster, self.issuer.key(), 0)?.signed_by(self.issuer.key(), &issuer)?.der().clone();
+        let cross_certificate = self.cross_certificate_from(&issuer)?;
         Ok(CertificateAuthority { cross_certificate: Some(cross_certificate), ..self })
     }
 }

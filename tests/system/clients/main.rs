@@ -6,4 +6,5 @@ mod http_libraries;
 mod manuals;
 mod nginx;
 mod prometheus;
+mod strict_certificates;
 mod web_hooks;

@@ -4,6 +4,7 @@
 //! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq and Python, and either root or user namespaces.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod certificates;
 mod checksums;
 mod from_96024b3;
 mod newer_versions;

@@ -12,7 +12,8 @@ use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::view::View;
-use hivemind_pki::{CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity};
+use hivemind_core::wire::feature::V0_1_3;
+use hivemind_pki::{CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity, has_authority_key_id};
 use hivemind_supervisor::Backoff;
 use hivemind_transport::{ConnectionRefusal, Transport};
 use rustls::pki_types::CertificateDer;
@@ -39,7 +40,7 @@ const MIN_SILENCE: Duration = Duration::from_secs(5);
 const MIN_CLOCK_JUMP: Duration = CLOCK_TOLERANCE;
 /// Maximum number of retries if a new certificate lacks an address of the node. Another member may use the same address permanently.
 const MAX_ADDRESS_RETRIES: u32 = 3;
-/// After a CA rotation, the members spread their renewals over this time, multiplied by the number of members.
+/// After a CA rotation or an upgrade, the members spread their renewals over this time, multiplied by the number of members.
 const RENEWAL_SPREAD_PER_MEMBER: Duration = Duration::from_millis(20);
 /// Minimum time between renewals, even for very short lifetimes.
 const MIN_RENEWAL_INTERVAL: Duration = Duration::from_millis(500);
@@ -187,6 +188,8 @@ impl CertificateRenewal {
         // Whether the last attempt has failed on a ship without a link. The link may return for less than the delay of a retry.
         let mut awaits_link = false;
         let mut missed_rotation = MissedRotationDetector::default();
+        // A certificate of an older version is replaced early, but only once: the issuer may have gone back to that version.
+        let mut may_upgrade = true;
         loop {
             tokio::select! {
                 () = tokio::time::sleep(schedule.time_until_check(Instant::now())) => {}
@@ -209,6 +212,13 @@ impl CertificateRenewal {
                         schedule.due_at = schedule.due_at.min(Instant::now() + self.renewal_delay(&view));
                     }
                 }
+            }
+            if may_upgrade
+                && let Some(view) = self.handle.view()
+                && self.can_upgrade_certificate(&view)
+            {
+                may_upgrade = false;
+                schedule.due_at = schedule.due_at.min(Instant::now() + self.renewal_delay(&view));
             }
             let refused = self.transport.stats().refused.get(&ConnectionRefusal::OtherCa).copied().unwrap_or_default();
             let missed_rotation = missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
@@ -308,7 +318,17 @@ impl CertificateRenewal {
         current.is_some_and(|current| self.identity.roots().contains(&current) && !is_issued_by(&self.identity, &current))
     }
 
-    /// Returns a random delay before the renewal after a CA rotation, so that the members do not all send requests at once. Voters with the
+    /// Returns whether strict clients refuse this node's certificate, and would accept a renewed one.
+    fn can_upgrade_certificate(&self, view: &View) -> bool {
+        if self.identity.chain().first().is_none_or(has_authority_key_id) {
+            return false;
+        }
+        // Any voter may answer the request. Older nodes accept the new certificate, so the feature need not be enabled.
+        let is_upgraded = |voter| view.member(voter).is_some_and(|voter| voter.features.iter().any(|name| name.as_str() == V0_1_3));
+        self.ca_keys.current().is_some() || (self.has_quorum() && view.cluster_state.voters().all(is_upgraded))
+    }
+
+    /// Returns a random delay before an early renewal, so that the members do not all send requests at once. Voters with the
     /// CA key do not wait.
     fn renewal_delay(&mut self, view: &View) -> Duration {
         let has_ca_key = self.ca_keys.current().is_some();
