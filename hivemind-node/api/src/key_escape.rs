@@ -60,7 +60,7 @@ fn outside_protection_mark(text: &str, translate: fn(&str) -> String) -> String 
     format!("{mark}{}", translate(path))
 }
 
-/// The error for a reader that finds nothing under this key or prefix. `None` if an empty answer is right.
+/// The message for a reader that finds nothing under this key or prefix. `None` if the name does not look like a mistake.
 ///
 /// The tools of Consul drop a leading slash, but a key can have one. Dropping it here would hide such keys, and make `/` select all others.
 pub fn refusal_if_missing(written: &str) -> Option<String> {

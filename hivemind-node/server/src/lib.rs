@@ -53,6 +53,7 @@ mod router;
 mod routes;
 mod server;
 mod settings;
+mod stray_body;
 mod tls;
 mod unix_socket;
 mod use_reports;

@@ -44,6 +44,11 @@ pub(super) fn json<T: Serialize>(value: &T) -> Response {
     text("application/json", json_body(value))
 }
 
+/// Tells the client that this part of its request has had no effect.
+pub(super) fn name_ignored(response: &mut Response, name: &'static str) {
+    response.headers_mut().append("hivemind-ignored", HeaderValue::from_static(name));
+}
+
 /// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no updates.
 pub(super) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Response) -> Response {
     if let Some(time) = stale_since.and_then(|time| HeaderValue::from_str(&rfc3339(time)).ok()) {

@@ -22,13 +22,12 @@ use super::body::{self, Upload, check_length};
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::forwarding::Forwardable;
-use super::operation::{BoundRoute, Method, Operation, RequestBody, Route};
-use super::parameter::IF_MATCH;
+use super::operation::{BoundRoute, Method, RequestBody, Route};
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::request_log::ChangeMark;
 use super::response_budget::Reservation;
 use super::routes::retries;
-use super::{response, routes};
+use super::{response, routes, stray_body};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;
@@ -116,9 +115,10 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     if let Some(upload) = parts.extensions.get::<Upload>() {
         upload.complete();
     }
+    let ignores_body = operation.body.is_none() && stray_body::check(operation, &parts.uri, &body)?;
     let body = match operation.body {
         Some(expected) => check_body(expected, &parts.headers, body)?,
-        None => check_no_body(operation, &body).map(|()| Vec::new())?,
+        None => Vec::new(),
     };
     let retry = if operation.writes_records() { retries::identify(&app, client, credential.as_ref(), &parts, &body)? } else { None };
     let reservation = parts.extensions.remove::<Arc<Reservation>>().expect("the request pipeline adds a reservation");
@@ -148,11 +148,14 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     if !request.slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
         request.app.streams.make_room(client, &request.app.connections).await;
     }
-    let response = match forwardable {
+    let mut response = match forwardable {
         None => call_within_budget(&route, &mut request).await?,
         // Boxed, because its state would make every request larger.
         Some(forwardable) => Box::pin(call_here_or_elsewhere(&route, &mut request, &forwardable)).await?,
     };
+    if ignores_body {
+        response::name_ignored(&mut response, "body");
+    }
     // A read may have waited for minutes. The answer to a change must not be withheld.
     if let Some(credential) = &request.credential
         && operation.method == Method::Get
@@ -205,19 +208,6 @@ async fn path_parameters(parts: &mut Parts) -> Result<Vec<String>, ApiError> {
     let parameters = RawPathParams::from_request_parts(parts, &()).await;
     let parameters = parameters.map_err(|_| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
     Ok(parameters.iter().map(|(_, value)| value.to_owned()).collect())
-}
-
-/// Refuses a change whose body would be dropped, such as `{"dry_run": true}`. Many clients send `{}` or `null` for nothing.
-fn check_no_body(operation: &Operation, bytes: &[u8]) -> Result<(), ApiError> {
-    let content: Vec<u8> = bytes.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect();
-    // The body of a read has no meaning (RFC 9110, section 9.3.1).
-    let is_read = matches!(operation.method, Method::Get | Method::Options);
-    // Programs send a key or an entry with its deletion. Their conditions are in headers.
-    let deletes_entry = operation.method == Method::Delete && operation.parameters.contains(&IF_MATCH);
-    if is_read || deletes_entry || matches!(&content[..], b"" | b"{}" | b"null") {
-        return Ok(());
-    }
-    Err(ApiError::new(ApiErrorKind::BadRequest, "this request has no body; nothing was changed; send its parameters in the query"))
 }
 
 /// Checks a request body. JSON may be the content of a file with a byte order mark.

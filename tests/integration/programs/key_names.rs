@@ -86,16 +86,23 @@ async fn each_reader_finds_a_key_as_it_was_written() {
 }
 
 #[test]
-fn a_slash_too_many_is_refused_and_a_folder_is_not_a_setting() {
+fn a_slash_too_many_selects_nothing_and_a_folder_is_not_a_setting() {
     let (host, _daemon) = Host::first_voter();
     import(&host, "flags/", "");
     import(&host, "flags/beta", "b24=");
-    let others = ["kv watch KEY", "kv delete KEY", "kv delete --prefix KEY", "kv purge KEY", "kv set KEY 1"];
     for key in ["/", "/flags/beta"] {
-        let commands = READERS.iter().chain(&others).map(|command| run(&host, command, key));
-        let templates = [format!("keys('{key}')"), format!("key('{key}', 'default')")].map(|expression| render(&host, &expression));
-        for output in commands.chain(templates) {
+        let of_key = ["kv get KEY", "kv history KEY", "kv delete KEY", "kv purge KEY", "kv set KEY 1"];
+        let template = render(&host, &format!("key('{key}', 'default')"));
+        for output in of_key.map(|command| run(&host, command, key)).into_iter().chain([template]) {
             assert!(output.status == 1 && !output.stderr.contains('∅'), "{key}: {output:?}");
+        }
+
+        let of_prefix = ["kv list KEY", "kv export KEY", "watch kv/KEY --once", "kv delete --prefix KEY"];
+        let template = render(&host, &format!("keys('{key}')"));
+        let steps = json!({ "steps": [{ "action": "list", "key": key }, { "action": "delete_all", "key": key }] });
+        let transaction = host.hivemind_with_input(&["kv", "transaction"], steps.to_string());
+        for output in of_prefix.map(|command| run(&host, command, key)).into_iter().chain([template, transaction]) {
+            assert!(output.status == 0 && output.stderr.contains("warning") && !output.stdout.contains("beta"), "{key}: {output:?}");
         }
     }
     assert_eq!(rendered(&host, "keys('flags/')"), json!({ "beta": "on" }));

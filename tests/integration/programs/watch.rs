@@ -238,7 +238,11 @@ fn a_template_reads_json_the_environment_and_the_labels_of_hosts() {
     for (host, expression, expected) in [
         (&voter, "[(key('db')|fromjson).port, key('none', [1])|fromjson]", json!([5432, [1]])),
         (&voter, "['4\\n'|int + 1, ' 0.5\\n'|float, 'x'|int(7)]", json!([5, 0.5, 7])),
-        (&voter, "[(key('db')|fromjson).tls|bool, ' on\\n'|bool, '0'|bool, ''|bool, 2|bool]", json!([false, true, false, false, true])),
+        (
+            &voter,
+            "[(key('db')|fromjson).tls|bool, ' on\\n'|bool, '0'|bool, ''|bool, 2|bool, 'enabled'|bool]",
+            json!([false, true, false, false, true, true]),
+        ),
         (&voter, "[env('STAGE'), env('NOT_SET', 7)]", json!(["live", 7])),
         (&voter, "[host.name, host.address, host.site, host.labels]", json!(["eu1", "10.0.0.1", null, { "edge": "", "rack": "a7" }])),
         (&plain, "[host.name, host.addresses, host.labels.rack]", json!(["web1", ["127.0.0.1"], "b2"])),
@@ -253,7 +257,6 @@ fn a_template_reads_json_the_environment_and_the_labels_of_hosts() {
     }
     for (text, status, reason) in [
         ("{{ env('NOT_SET') }}", 1, "NOT_SET"),
-        ("{{ 'flase'|bool }}", 1, "true, false"),
         ("{{ '{'|fromjson }}", 1, "not JSON"),
         ("{{ key(“db”) }}", 2, "typographic quote"),
         (" \n", 2, "empty"),

@@ -37,7 +37,7 @@ BAD_INPUT = [
     ("PUT txn", [setting(1)] * 129, 413, "too many operations"),
     ("PUT txn", [setting(1), {"Node": {}}], 400, "only operations of the type KV"),
     ("PUT agent/service/register", with_check(Args=["/bin/true"], Interval="1s"), 400, "runs a program"),
-    ("PUT agent/service/register", with_check(HTTP="tcp://127.0.0.1:1", Interval="1s"), 400, "starts with http://"),
+    ("PUT agent/service/register", with_check(HTTP="grpc://127.0.0.1:1", Interval="1s"), 400, "starts with http://"),
     ("PUT agent/service/register", with_check(GRPC="127.0.0.1", Interval="1s"), 400, "gRPC with a port"),
     ("PUT agent/service/register", with_check(TTL="9999999999h"), 400, "a year"),
     ("PUT agent/service/register", with_check(HTTP="http://127.0.0.1:1", Interval="1s", Header={"A": ["b\nC:d"]}), 400, "one line"),
@@ -51,6 +51,8 @@ BAD_INPUT = [
     ("PUT catalog/register", {"Node": "refused", "Address": "192.0.2.1", "Check": {"Name": "a", "Status": "fine"}}, 400, "check status"),
     ("PUT catalog/register", {"Node": "refused", "Address": "192.0.2.1", "Check": {"Name": "a", "ServiceID": "b"}}, 500, "Missing service"),
     ("PUT catalog/deregister", {"Node": "n1"}, 400, "of this cluster"),
+    ("PUT catalog/deregister", {"Node": "refused", "Service": "web"}, 400, "unknown field"),
+    ("PUT txn", [{"KV": {"Verb": "delete", "Key": "kept", "Namespace": "other"}}], 400, "Namespace"),
     ("GET acl/tokens", b"", 501, "hivemind"),
 ]
 

@@ -64,7 +64,7 @@ pub struct PermissionsBody {
     pub voter: Option<bool>,
     /// All grants on records, such as `write global/orders` or `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
 }
 

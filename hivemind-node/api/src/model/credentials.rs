@@ -129,7 +129,7 @@ pub struct CredentialOptions {
     pub right: Option<Right>,
     /// What it allows for records, such as `write global/orders` or `read */*`. Default: `right` for all records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
     /// Whether it reads metrics and lists of targets, and nothing else. Not with `right` or `grants`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -188,7 +188,7 @@ pub struct RightsChange {
     pub no_right: bool,
     /// All grants on records, such as `write global/orders` or `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
 }
 

@@ -37,7 +37,7 @@ pub struct TokenOptions {
     pub voter: bool,
     /// What admitted nodes may do with records, such as `write global/orders`. Default: `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
     /// How long the token is valid, in seconds; at most 366 days.
     #[schemars(range(min = 1, max = 31_622_400))]

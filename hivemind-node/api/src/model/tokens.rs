@@ -110,7 +110,7 @@ pub struct TokenBody {
     pub voter: bool,
     /// What admitted nodes may do with records, such as `write global/orders`. Default: `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
     /// How long the token is valid, in seconds; at most 366 days.
     #[schemars(range(min = 1, max = 31_622_400))]
@@ -177,7 +177,7 @@ pub struct CredentialBody {
     pub right: Option<Right>,
     /// What it allows for records, such as `write global/orders` or `read */*`. Default: `right` for all records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
 }
 
@@ -190,7 +190,7 @@ pub struct CredentialRights {
     pub right: Option<Right>,
     /// All grants on records, such as `write global/orders` or `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
     pub grants: Option<Vec<String>>,
 }
 

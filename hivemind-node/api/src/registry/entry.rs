@@ -136,9 +136,6 @@ impl Entry {
         if self.fields.get(BOUND).is_some_and(|value| !value.is_boolean()) {
             return Err(EntryError::WrongType { field: BOUND.to_owned(), expected: "true or false" });
         }
-        if self.fields.get(MASTER).is_some_and(|value| !value.is_boolean() && !value.is_null()) {
-            return Err(EntryError::WrongType { field: MASTER.to_owned(), expected: "true or false" });
-        }
         if self.is_bound() && member.is_none() {
             return Err(EntryError::NoMember);
         }
@@ -184,7 +181,7 @@ impl Entry {
         Ok(())
     }
 
-    /// The field `master`, as the client has sent it.
+    /// The field `master`, as the client has sent it. `None` unless it is `true` or `false`.
     pub fn master(&self) -> Option<bool> {
         self.fields.get(MASTER)?.as_bool()
     }

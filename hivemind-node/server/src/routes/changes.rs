@@ -110,10 +110,6 @@ pub(super) async fn choose_site(
 
 /// Parses the grants of a request body.
 pub(super) fn parse_grants(texts: &[String]) -> Result<Grants, ApiError> {
-    // The description of the API counts repeated grants too.
-    if texts.len() > Grants::MAX {
-        return Err(bad_body(format!("a request can list at most {} grants; remove repeated ones, or use wildcards", Grants::MAX)));
-    }
     let grants = texts.iter().map(|text| text.parse::<Grant>()).collect::<Result<Vec<_>, _>>().map_err(bad_body)?;
     Grants::new(grants).map_err(bad_body)
 }

@@ -14,6 +14,7 @@ use hivemind_runtime::NodeHandle;
 use hivemind_services::history::Cursor;
 use imbl::ordmap::DiffItem;
 
+use super::events::last_event_id;
 use super::list_stream;
 use super::lists::{ListQuery, has_all_configs, page_of};
 use super::members::MEMBER_NAME;
@@ -34,11 +35,11 @@ async fn configs(request: &RequestContext, query: &ListQuery) -> Result<Response
     let view = request.view()?;
     let app = &request.app;
     if request.wants_stream() {
-        let resumed_from = list_stream::resumed_from(request, query)?;
+        let resumed_from = last_event_id(request)?;
         let handle = app.handle.clone();
         let first_view = Arc::clone(&view);
         let response = event_stream::start(request, |writer| Box::pin(write_configs(writer, handle, first_view, resumed_from)))?;
-        return Ok(response::with_view_headers(app, &view, response));
+        return Ok(response::with_view_headers(app, &view, list_stream::ignoring_after(query, response)));
     }
     let mut stored: Vec<(String, (&MemberInfo, &SignedConfig))> =
         view.hosts().map(|(member, config)| (member.name.to_string(), (member.as_ref(), config.as_ref()))).collect();

@@ -46,19 +46,19 @@ where
         let detail = "this node does not know all hosts, and no other node has answered it; the cluster needs a running member with the role `observer`";
         return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
     }
-    let resumed_from = resumed_from(request, query)?;
+    let resumed_from = last_event_id(request)?;
     let handle = request.app.handle.clone();
     let catalog = request.shared_catalog();
     let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, catalog, kind, resumed_from)))?;
-    Ok(response::with_view_headers(&request.app, &view, response))
+    Ok(response::with_view_headers(&request.app, &view, ignoring_after(query, response)))
 }
 
-/// The position at which a client resumes the stream of a list.
-pub(super) fn resumed_from(request: &RequestContext, query: &ListQuery) -> Result<Option<Cursor>, ApiError> {
+/// A stream has the whole list, also if the client has asked for a later page.
+pub(super) fn ignoring_after(query: &ListQuery, mut response: Response) -> Response {
     if query.after.as_ref().is_some_and(|after| !after.is_empty()) {
-        return Err(ApiError::new(ApiErrorKind::BadQuery, "this event stream has the whole list; request it without `after`"));
+        response::name_ignored(&mut response, "after");
     }
-    last_event_id(request)
+    response
 }
 
 /// Tells a client that resumes a stream that it starts again from the beginning.

@@ -105,7 +105,6 @@ pub(super) async fn services(request: &Request<'_>) -> Reply {
 
 /// One instance with the hash of its content. A client that sends this hash waits until it changes.
 pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
-    let deadline = request.deadline()?;
     let own_id = request.readable_view()?.node;
     let mut directory = request.directory.clone();
     loop {
@@ -115,6 +114,7 @@ pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
         let mut service = objects::service(id, &instance);
         let content_hash = HEXLOWER.encode(&hash(&[service.to_string().as_bytes()]).0[..8]);
         if request.text("hash") == Some(&content_hash) {
+            let deadline = request.deadline()?;
             let change = directory.wait_for(|directory| directory.host(own_id) != known_host.as_ref());
             if matches!(timeout_at(deadline, change).await, Ok(Ok(_))) {
                 continue;

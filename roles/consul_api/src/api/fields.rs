@@ -69,6 +69,11 @@ impl Fields {
         self.value(name).map_or_else(|| Ok(T::default()), T::deserialize).map_err(|error| undecodable(format!("{name}: {error}")))
     }
 
+    /// Like [`Fields::get`], for a field whose type `input.rs` has checked. A value of another type is the default.
+    pub(super) fn get_or_default<T: DeserializeOwned + Default>(&self, name: &str) -> T {
+        self.get(name).unwrap_or_default()
+    }
+
     /// A text that is not empty.
     pub(super) fn text(&self, name: &str) -> Result<Option<String>, Refusal> {
         Ok(Some(self.get::<String>(name)?).filter(|text| !text.is_empty()))

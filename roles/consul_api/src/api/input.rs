@@ -1,19 +1,23 @@
 //! Checks the parameters and fields of a request against those of its route, so that none is dropped silently.
 //!
-//! A write with something unknown is refused. Clients of Consul also send options that have no meaning here, and must keep working. The
-//! response names those in a header.
+//! Clients of Consul send options that have no meaning here, and must keep working. The response names those in a header. Only
+//! strict routes refuse unknown input.
 
 use std::collections::BTreeSet;
 
+use hivemind_client::idempotency_key;
 use http::HeaderValue;
-use serde_json::Value;
+use serde::Deserialize as _;
+use serde_json::{Map, Value};
 
 use super::fields::{decode, is_named, is_zero};
 use super::reply::Refusal;
+use super::request::{Request, parameters};
+use super::routes::Route;
 
 /// The parameters that count on all routes.
 const COMMON: &[&str] = &["dc", "token", "ns", "partition", "peer", "stale", "consistent", "cached"];
-/// Parameters that clients add to any request, also to a write that does not use them.
+/// Parameters that clients add to any request, so even a strict route accepts them.
 const OPTIONS: &[&str] = &[
     "index",
     "wait",
@@ -44,11 +48,16 @@ pub(super) enum Body {
     Json(&'static Shape),
 }
 
+/// Whether a value has the type of its field.
+type HasType = fn(&Value) -> bool;
+
 /// The fields of a JSON object.
 #[derive(Debug)]
 pub(super) struct Shape {
     /// The handler obeys these, or refuses them with a reason of its own.
     handled: &'static [&'static str],
+    /// The handler obeys these if they have their type. Otherwise they count as unknown, as they did in version 0.1.1.
+    typed: &'static [(&'static str, HasType)],
     /// Fields of Consul without an effect here.
     ignored: &'static [&'static str],
     /// Fields with objects. `*` is any name.
@@ -57,7 +66,7 @@ pub(super) struct Shape {
     base: Option<&'static Shape>,
 }
 
-const EMPTY: Shape = Shape { handled: &[], ignored: &[], nested: &[], base: None };
+const EMPTY: Shape = Shape { handled: &[], typed: &[], ignored: &[], nested: &[], base: None };
 
 const CHECK_OF_SERVICE: Shape = Shape {
     handled: &[
@@ -74,8 +83,6 @@ const CHECK_OF_SERVICE: Shape = Shape {
         "Header",
         "TLSServerName",
         "TLSSkipVerify",
-        "DisableRedirects",
-        "FailuresBeforeWarning",
         "FailuresBeforeCritical",
         "SuccessBeforePassing",
         "DeregisterCriticalServiceAfter",
@@ -93,16 +100,18 @@ const CHECK_OF_SERVICE: Shape = Shape {
         "Body",
         "TCPUseTLS",
     ],
+    typed: &[("DisableRedirects", Value::is_boolean), ("FailuresBeforeWarning", |value| u32::deserialize(value).is_ok())],
     ignored: &["ID", "ServiceID", "Token", "Shell", "H2PingUseTLS", "OutputMaxSize"],
     ..EMPTY
 };
 pub(super) const CHECK: Shape = Shape { handled: &["ID", "ServiceID"], base: Some(&CHECK_OF_SERVICE), ..EMPTY };
 pub(super) const CHECK_UPDATE: Shape = Shape { handled: &["Status", "Output"], ..EMPTY };
 const WEIGHTS: Shape = Shape { handled: &["Passing", "Warning"], ..EMPTY };
-const LOCALITY: Shape = Shape { handled: &["Region", "Zone"], ..EMPTY };
+const LOCALITY: Shape = Shape { typed: &[("Region", Value::is_string), ("Zone", Value::is_string)], ..EMPTY };
 const TAGGED_ADDRESSES: Shape = Shape { nested: &[("*", &Shape { handled: &["Address", "Port"], ..EMPTY })], ..EMPTY };
 pub(super) const SERVICE: Shape = Shape {
-    handled: &["ID", "Name", "Address", "Port", "SocketPath", "Tags", "Meta", "EnableTagOverride", "Kind", "Proxy", "Connect"],
+    handled: &["ID", "Name", "Address", "Port", "Tags", "Meta", "EnableTagOverride", "Kind", "Proxy", "Connect"],
+    typed: &[("SocketPath", Value::is_string), ("Locality", Value::is_object)],
     ignored: &["Token", "ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
     nested: &[
         ("Check", &CHECK_OF_SERVICE),
@@ -114,7 +123,8 @@ pub(super) const SERVICE: Shape = Shape {
     base: None,
 };
 const OUTSIDE_SERVICE: Shape = Shape {
-    handled: &["ID", "Service", "Address", "Port", "SocketPath", "Tags", "Meta", "EnableTagOverride"],
+    handled: &["ID", "Service", "Address", "Port", "Tags", "Meta", "EnableTagOverride"],
+    typed: SERVICE.typed,
     ignored: &["ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
     nested: &[("Weights", &WEIGHTS), ("Locality", &LOCALITY), ("TaggedAddresses", &TAGGED_ADDRESSES)],
     base: None,
@@ -129,7 +139,7 @@ pub(super) const CATALOG_REGISTRATION: Shape = Shape {
     handled: &["Datacenter", "ID", "Node", "Address", "TaggedAddresses", "NodeMeta", "SkipNodeUpdate"],
     ignored: &["WriteRequest", "Token", "Locality"],
     nested: &[("Service", &OUTSIDE_SERVICE), ("Check", &OUTSIDE_CHECK), ("Checks", &OUTSIDE_CHECK)],
-    base: None,
+    ..EMPTY
 };
 pub(super) const CATALOG_DEREGISTRATION: Shape =
     Shape { handled: &["Datacenter", "Node", "ServiceID", "CheckID"], ignored: &["Address", "WriteRequest", "Token"], ..EMPTY };
@@ -155,41 +165,71 @@ fn verb_uses(verb: &str, field: &str) -> bool {
     }
 }
 
-/// The names of the parameters and fields of a request that have no effect.
-#[derive(Default)]
-pub(super) struct Ignored(BTreeSet<String>);
+/// The fields of an object that have no effect because of another one: the verb of an operation, or `HTTP` in a check.
+fn overruled_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
+    let set = object.iter().filter(|(_, value)| !is_zero(value));
+    let verb = set.clone().find(|(name, _)| is_named(name, "Verb")).and_then(|(_, verb)| verb.as_str());
+    let has_http = set.clone().any(|(name, _)| is_named(name, "HTTP"));
+    let is_overruled = move |name: &&str| verb.is_some_and(|verb| !verb_uses(verb, name)) || (has_http && is_named(name, "TCP"));
+    set.map(|(name, _)| name.as_str()).filter(is_overruled)
+}
+
+/// The parameters and fields of a request that have no effect.
+pub(super) struct Ignored {
+    names: BTreeSet<String>,
+    refuses_unknown: bool,
+}
 
 impl Ignored {
-    /// Checks a parameter that the route does not list.
-    pub(super) fn check_parameter(&mut self, name: &str, is_write: bool) -> Result<(), Refusal> {
-        if COMMON.contains(&name) {
-            return Ok(());
+    /// Fails if it could do harm to ignore a part of the request.
+    pub(super) fn of(route: &Route, request: &Request<'_>) -> Result<Self, Refusal> {
+        let mut ignored = Ignored { names: BTreeSet::new(), refuses_unknown: route.is_strict };
+        for (name, _) in parameters(request.head) {
+            ignored.check_parameter(route, &name)?;
         }
-        // With a misspelled `cas`, the write would have no condition.
-        if is_write && !OPTIONS.contains(&name) {
-            return Err(Refusal::bad(format!("Invalid query parameter {:?}: this request does not have it", printable(name))));
+        if let Err(error) = idempotency_key(&request.head.headers) {
+            ignored.add_unknown("Idempotency-Key", || error.to_string())?;
         }
-        self.0.insert(printable(name));
+        match route.body {
+            Body::Json(shape) => ignored.check_value(shape, &decode(&request.body)?)?,
+            Body::None if !decode(&request.body).is_ok_and(|value| is_zero(&value)) => ignored.add("body"),
+            Body::None | Body::Value => {}
+        }
+        Ok(ignored)
+    }
+
+    fn add(&mut self, name: &str) {
+        self.names.insert(printable(name));
+    }
+
+    fn add_unknown(&mut self, name: &str, refusal: impl FnOnce() -> String) -> Result<(), Refusal> {
+        if self.refuses_unknown {
+            return Err(Refusal::bad(refusal()));
+        }
+        self.add(name);
         Ok(())
     }
 
-    pub(super) fn check_body(&mut self, expected: Body, body: &[u8]) -> Result<(), Refusal> {
-        match expected {
-            Body::Json(shape) => return self.check_value(shape, &decode(body)?),
-            Body::None if !decode(body).is_ok_and(|value| is_zero(&value)) => drop(self.0.insert("body".to_owned())),
-            Body::None | Body::Value => {}
+    fn check_parameter(&mut self, route: &Route, name: &str) -> Result<(), Refusal> {
+        if route.parameters().contains(&name) || COMMON.contains(&name) {
+            return Ok(());
         }
-        Ok(())
+        if OPTIONS.contains(&name) {
+            self.add(name);
+            return Ok(());
+        }
+        self.add_unknown(name, || format!("Invalid query parameter {:?}: this request does not have it", printable(name)))
     }
 
     fn check_value(&mut self, shape: &Shape, value: &Value) -> Result<(), Refusal> {
         match value {
             Value::Array(items) => items.iter().try_for_each(|item| self.check_value(shape, item)),
-            Value::Object(fields) => {
-                let verb = fields.iter().find(|(name, _)| is_named(name, "Verb")).and_then(|(_, verb)| verb.as_str());
-                let unused = fields.iter().filter(|(name, value)| !is_zero(value) && verb.is_some_and(|verb| !verb_uses(verb, name)));
-                self.0.extend(unused.map(|(name, _)| printable(name)));
-                fields.iter().try_for_each(|(name, value)| self.check_field(shape, name, value))
+            Value::Object(object) => {
+                for (name, value) in object.iter().filter(|(_, value)| !is_zero(value)) {
+                    self.check_field(shape, name, value)?;
+                }
+                self.names.extend(overruled_fields(object).map(printable));
+                Ok(())
             }
             // The handler reports a wrong type.
             _ => Ok(()),
@@ -198,23 +238,34 @@ impl Ignored {
 
     fn check_field(&mut self, shape: &Shape, name: &str, value: &Value) -> Result<(), Refusal> {
         let is_in = |names: &[&str]| names.iter().any(|known| is_named(name, known));
-        if is_zero(value) || is_in(shape.handled) || (is_in(TENANCY) && value == "default") {
-            return Ok(());
-        }
-        if is_in(shape.ignored) {
-            self.0.insert(printable(name));
-            return Ok(());
+        let failure = |fault| format!("Request decode failed: {fault} {:?}; hivemind cannot obey it", printable(name));
+        let has_type = shape.typed.iter().find(|(known, _)| is_named(name, known)).map(|(_, has_type)| has_type(value));
+        if has_type == Some(false) {
+            return self.add_unknown(name, || failure("wrong type of the field"));
         }
         if let Some((_, inner)) = shape.nested.iter().find(|(known, _)| *known == "*" || is_named(name, known)) {
             return self.check_value(inner, value);
         }
-        let unknown = || Refusal::bad(format!("Request decode failed: unknown field {:?}; hivemind cannot obey it", printable(name)));
-        self.check_field(shape.base.ok_or_else(unknown)?, name, value)
+        if has_type == Some(true) || is_in(shape.handled) {
+            return Ok(());
+        }
+        if is_in(shape.ignored) {
+            self.add(name);
+            return Ok(());
+        }
+        if is_in(TENANCY) {
+            // A write for another tenant would replace or delete the data of the only one.
+            return if value == "default" { Ok(()) } else { Err(Refusal::bad(failure("another value than \"default\" in the field"))) };
+        }
+        match shape.base {
+            Some(base) => self.check_field(base, name, value),
+            None => self.add_unknown(name, || failure("unknown field")),
+        }
     }
 
     /// The first names, as the value of a header. `None` if there are none.
     pub(super) fn header(&self) -> Option<HeaderValue> {
-        let names: Vec<&str> = self.0.iter().take(32).map(String::as_str).collect();
+        let names: Vec<&str> = self.names.iter().take(32).map(String::as_str).collect();
         (!names.is_empty()).then(|| HeaderValue::from_str(&names.join(", ")).expect("the names are printable"))
     }
 }

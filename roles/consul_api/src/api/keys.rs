@@ -159,7 +159,9 @@ pub(super) async fn put(request: &Request<'_>, key: &str) -> Reply {
 
 pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
     refuse_together(request, &["cas", "recurse"])?;
-    if let Some(response) = redirect(request, key, request.has("recurse"), Right::Write).await? {
+    // `$FOLDER/` with an empty variable must not be redirected to the deletion of all keys.
+    let has_only_slashes = key.chars().all(|char| char == '/');
+    if !has_only_slashes && let Some(response) = redirect(request, key, request.has("recurse"), Right::Write).await? {
         return Ok(response);
     }
     if !request.has("recurse") {

@@ -66,7 +66,6 @@ impl Api {
                 "This is hivemind. It serves a part of Consul's HTTP API below /v1; docs/reference/consul.md lists it.\n",
             ));
         }
-        let parameters = request::parameters(call.head);
         let request = Request::new(call, &self.settings, &self.directory)?;
         let Some((route, argument)) = routes::find(method.as_str(), &path) else {
             let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/reference/consul.md lists what it serves");
@@ -75,11 +74,7 @@ impl Api {
         if request.text("filter").is_some() && !route.parameters().contains(&"filter") {
             return Err(Refusal::bad("this request cannot have a filter"));
         }
-        let mut ignored = Ignored::default();
-        for (name, _) in parameters.filter(|(name, _)| !route.parameters().contains(&&**name)) {
-            ignored.check_parameter(&name, method != Method::GET)?;
-        }
-        ignored.check_body(route.body, &request.body)?;
+        let ignored = Ignored::of(route, &request)?;
         let reply = (route.handler)(self, &request, argument).await;
         let mut response = reply.unwrap_or_else(Refusal::into_response);
         if let Some(names) = ignored.header() {

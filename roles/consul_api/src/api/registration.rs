@@ -63,7 +63,7 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
     if let Some(name) = ["UDP", "H2PING", "OSService", "AliasNode", "AliasService", "TCPUseTLS"].iter().find(|name| fields.is_set(name)) {
         return Err(Refusal::bad(format!("Invalid check: this API has no checks with {name}; use TTL, TCP, HTTP or GRPC")));
     }
-    if ["HTTP", "TCP", "GRPC"].iter().filter(|name| fields.is_set(name)).count() > 1 {
+    if fields.is_set("GRPC") && (fields.is_set("HTTP") || fields.is_set("TCP")) {
         return Err(Refusal::bad("Invalid check: give one of HTTP, TCP and GRPC; for several, register several checks"));
     }
     let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
@@ -79,7 +79,7 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
     check.interval = interval;
     check.timeout = time("Timeout")?.unwrap_or(Duration::from_secs(10));
     check.failures = fields.get("FailuresBeforeCritical")?;
-    check.failures_before_warning = fields.get("FailuresBeforeWarning")?;
+    check.failures_before_warning = fields.get_or_default("FailuresBeforeWarning");
     check.successes = fields.get("SuccessBeforePassing")?;
     check.first_status = status(fields)?;
     // As in Consul: a service that starts slowly must not be removed.
@@ -90,7 +90,9 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
 /// `None` if the check connects to nothing.
 fn url_probe(fields: &Fields) -> Result<Option<UrlProbe>, Refusal> {
     let with_scheme = |scheme, address: String| format!("{scheme}://{}{address}", if address.starts_with(':') { "localhost" } else { "" });
-    let mut probe = match (fields.text("HTTP")?, fields.text("GRPC")?, fields.text("TCP")?) {
+    let grpc = if fields.is_set("GRPC") { fields.text("GRPC")? } else { None };
+    let mut probe = match (fields.text("HTTP")?, grpc, fields.text("TCP")?) {
+        (Some(url), ..) if url.starts_with("tcp://") => UrlProbe::new(url),
         (Some(url), ..) => http_probe(fields, url)?,
         (_, Some(target), _) => UrlProbe::new(with_scheme(if fields.get("GRPCUseTLS")? { "grpcs" } else { "grpc" }, target)),
         (.., Some(address)) => UrlProbe::new(with_scheme("tcp", address)),
@@ -110,8 +112,10 @@ fn http_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
     let mut probe = UrlProbe::new(url);
     probe.method = fields.text("Method")?.map(|method| method.to_uppercase());
     probe.headers = headers.collect();
-    probe.request_body = fields.get("Body")?;
-    probe.redirects = if fields.get("DisableRedirects")? { Redirects::Fail } else { Redirects::Follow };
+    if fields.is_set("Body") {
+        probe.request_body = fields.get("Body")?;
+    }
+    probe.redirects = if fields.get_or_default("DisableRedirects") { Redirects::Fail } else { Redirects::Follow };
     // For Consul, this header does not change the name that the certificate must have.
     if probe.headers.keys().any(|name| name.eq_ignore_ascii_case("host")) {
         probe.server_name = Some(Url::split(&probe.url).host().to_owned());
@@ -132,12 +136,14 @@ pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
         extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] = json!([tagged.get::<String>("Address")?, tagged.get::<u16>("Port")?]);
     }
     extra.extend(fields.get::<bool>("EnableTagOverride")?.then(|| ("EnableTagOverride".to_owned(), true.into())));
-    if let Some(path) = fields.text("SocketPath")? {
-        extra.insert("SocketPath".to_owned(), path.into());
+    let socket_path: String = fields.get_or_default("SocketPath");
+    if !socket_path.is_empty() {
+        extra.insert("SocketPath".to_owned(), socket_path.into());
     }
-    if fields.is_set("Locality") {
-        let locality: Fields = fields.get("Locality")?;
-        extra.insert("Locality".to_owned(), json!([locality.get::<String>("Region")?, locality.get::<String>("Zone")?]));
+    let locality: Fields = fields.get_or_default("Locality");
+    let region_and_zone: [String; 2] = ["Region", "Zone"].map(|name| locality.get_or_default(name));
+    if region_and_zone.iter().any(|name| !name.is_empty()) {
+        extra.insert("Locality".to_owned(), json!(region_and_zone));
     }
     Ok(extra)
 }

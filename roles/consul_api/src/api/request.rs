@@ -95,7 +95,7 @@ impl<'a> Request<'a> {
         if request.has("stale") && request.has("consistent") {
             return Err(Refusal::bad("Cannot specify ?stale with ?consistent"));
         }
-        if !head.method.is_safe() && idempotency_key(&head.headers).map_err(Refusal::bad)?.is_some() {
+        if !head.method.is_safe() && matches!(idempotency_key(&head.headers), Ok(Some(_))) {
             request.retry = request.identify(head)?.map(Arc::new);
         }
         Ok(request)

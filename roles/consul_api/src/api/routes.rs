@@ -20,6 +20,7 @@ pub struct Route {
     path: &'static str,
     parameters: &'static [&'static str],
     pub(super) body: Body,
+    pub(super) is_strict: bool,
     pub(super) handler: Handler,
 }
 
@@ -41,6 +42,11 @@ impl Route {
 
     const fn with_body(self, body: Body) -> Self {
         Route { body, ..self }
+    }
+
+    /// Refuses unknown input. With a misspelled `ServiceID`, for example, a write to the catalog would concern the whole node.
+    const fn strict(self) -> Self {
+        Route { is_strict: true, ..self }
     }
 
     /// The value of the parameter in `path`. `None` if that is the path of another route.
@@ -67,15 +73,15 @@ pub(super) fn find<'a>(method: &str, path: &'a str) -> Option<(&'static Route, &
 }
 
 const fn get(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
-    Route { method: "GET", path, parameters, body: Body::None, handler }
+    Route { method: "GET", path, parameters, body: Body::None, is_strict: false, handler }
 }
 
 const fn put(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
-    Route { method: "PUT", path, parameters, body: Body::None, handler }
+    Route { method: "PUT", path, parameters, body: Body::None, is_strict: false, handler }
 }
 
 const fn delete(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
-    Route { method: "DELETE", path, parameters, body: Body::None, handler }
+    Route { method: "DELETE", path, parameters, body: Body::None, is_strict: false, handler }
 }
 
 const BLOCKING: &[&str] = &["index", "wait"];
@@ -104,9 +110,11 @@ const ROUTES: &[Route] = &[
     get("/v1/catalog/node/{node}", OF_NODE, |api, request, node| Box::pin(api.list(request, List::ServicesOfNode, node))),
     get("/v1/catalog/node-services/{node}", OF_NODE, |api, request, node| Box::pin(api.list(request, List::ServiceListOfNode, node))),
     put("/v1/catalog/register", &[], |_, request, _| Box::pin(catalog_writes::register(request)))
-        .with_body(Body::Json(&input::CATALOG_REGISTRATION)),
+        .with_body(Body::Json(&input::CATALOG_REGISTRATION))
+        .strict(),
     put("/v1/catalog/deregister", &[], |_, request, _| Box::pin(catalog_writes::deregister(request)))
-        .with_body(Body::Json(&input::CATALOG_DEREGISTRATION)),
+        .with_body(Body::Json(&input::CATALOG_DEREGISTRATION))
+        .strict(),
     get("/v1/catalog/service/{*service}", TAGGED, |api, request, name| Box::pin(api.list(request, List::Instances, name))),
     get("/v1/health/node/{node}", OF_NODE, |api, request, node| Box::pin(api.list(request, List::ChecksOfNode, node))),
     get("/v1/health/service/{*service}", HEALTHY, |api, request, name| Box::pin(api.list(request, List::InstancesWithChecks, name))),

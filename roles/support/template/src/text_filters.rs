@@ -4,18 +4,13 @@ use hivemind_types::text_file::trimmed;
 use minijinja::value::{Kwargs, Serde, Value};
 use minijinja::{Error, ErrorKind, State, filters};
 
-const TRUE: [&str; 6] = ["true", "yes", "on", "1", "t", "y"];
+/// All other texts are true.
 const FALSE: [&str; 7] = ["false", "no", "off", "0", "f", "n", ""];
 
 /// The filter `bool`. The built-in one takes each text that is not empty as true, also `false`.
 pub(crate) fn boolean(state: &State, value: &Value) -> Result<bool, Error> {
     let Some(text) = value.as_str() else { return filters::bool(state, value) };
-    match trimmed(text).to_ascii_lowercase().as_str() {
-        word if TRUE.contains(&word) => Ok(true),
-        word if FALSE.contains(&word) => Ok(false),
-        // The text may be a secret, so the error does not repeat it.
-        _ => Err(Error::new(ErrorKind::InvalidOperation, "the filter bool needs true, false, yes, no, on, off, 1 or 0")),
-    }
+    Ok(!FALSE.iter().any(|word| trimmed(text).eq_ignore_ascii_case(word)))
 }
 
 /// The filter `int`. The built-in one refuses a line break at the end, which `echo` writes.

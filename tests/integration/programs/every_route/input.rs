@@ -1,6 +1,6 @@
-//! Input is kept or refused.
+//! Input is kept, refused, or named as ignored.
 
-use hivemind_test_support::http::EventStream;
+use hivemind_test_support::http::{EventStream, send_request};
 use serde_json::{Value, json};
 
 use super::{Route, Site};
@@ -50,16 +50,45 @@ async fn every_route_keeps_or_refuses_an_unknown_parameter_and_field() {
             let mut stored: Value = site.send("GET", location, "").await.json();
             stored.as_object_mut().unwrap().remove("updated_at");
             assert_eq!(stored, sent, "{}", route.id());
+        } else if schema.is_null() {
+            for body in [r#"{"dry_run":true}"#, "{a:1, dryRun:true}", "a=1&dry_run=true"] {
+                let refused = site.send(&route.method, &path, body).await;
+                assert!(refused.status == 400 && refused.body.contains("no body"), "{}: {refused:?}", route.id());
+            }
         } else {
             // One body reports missing fields before unknown ones.
             let refused = site.send(&route.method, &path, r#"{"surprise":1,"name":"web","port":1}"#).await;
-            assert!(refused.status == 400 && (schema.is_null() || refused.body.contains("surprise")), "{}: {refused:?}", route.id());
+            assert!(refused.status == 400 && refused.body.contains("surprise"), "{}: {refused:?}", route.id());
         }
     }
     for list in ["members", "services", "configs"] {
         let refused = EventStream::open(site.at, &format!("/api/v1/{list}?after=a"), &[]).await.err();
-        assert_eq!(refused.map(|refused| refused.status), Some(400), "{list}");
+        assert!(refused.is_none(), "{list}: {refused:?}");
     }
+}
+
+#[tokio::test]
+async fn harmless_input_is_accepted_and_widens_no_deletion() {
+    let site = Site::start(&[]);
+    site.tool("kv set kept/a 1");
+    for body in ["text", r#"{"reason":"old","dry_run":false}"#, r#"{"prefix":"none/"}"#] {
+        let response = site.change("DELETE", "/api/v1/kv?prefix=none/", body).await;
+        assert_eq!(response.header("hivemind-ignored"), Some("body"), "{body}");
+    }
+    for body in [r#"{"table":"other"}"#, "prefix=kept/b"] {
+        assert_eq!(site.send("DELETE", "/api/v1/kv?prefix=kept/", body).await.status, 400, "{body}");
+    }
+    for path in ["/v1/kv//?recurse", "/v1/kv/kept?recursive"] {
+        site.change("DELETE", path, "").await;
+    }
+    assert_eq!(site.tool("kv get kept/a"), "1");
+
+    let repeated = json!({ "label": "a", "grants": vec!["read global/kv"; 65] });
+    site.change("POST", "/api/v1/credentials", &repeated.to_string()).await;
+    site.change("PUT", "/v1/session/create", r#"{"Datacenter":"dc1"}"#).await;
+    let headers = [("X-Consul-Token", site.admin.as_str()), ("Idempotency-Key", "")];
+    let written = send_request(site.consul, "PUT", "/v1/kv/a?_=1", &headers, "1").await;
+    assert_eq!((written.status, written.header("hivemind-ignored")), (200, Some("Idempotency-Key, _")));
 }
 
 #[tokio::test]
@@ -67,31 +96,37 @@ async fn every_route_of_consul_refuses_or_names_what_has_no_effect() {
     let site = Site::start(&[]);
     for route in hivemind_consul_api::routes() {
         let path = site.path(route.path());
-        let response = site.send(route.method(), &format!("{path}?surprise=1"), "").await;
-        if route.method() == "GET" {
-            assert_eq!(response.header("hivemind-ignored"), Some("surprise"), "{path}");
+        let body = r#"{"surprise":1}"#;
+        let with_parameter = site.send(route.method(), &format!("{path}?surprise=1"), "").await;
+        let with_field = site.send(route.method(), &path, body).await;
+        if route.method() == "PUT" && path.starts_with("/v1/catalog/") {
+            for response in [with_parameter, with_field] {
+                assert!(response.status == 400 && response.body.contains("surprise"), "{path}: {response:?}");
+            }
             continue;
         }
-        assert!(response.status == 400 && response.body.contains("surprise"), "{path}: {response:?}");
-        let body = r#"{"surprise":1}"#;
-        let response = site.send(route.method(), &path, body).await;
-        let is_refused = response.status == 400 && response.body.contains("surprise");
-        let is_named = response.header("hivemind-ignored") == Some("body");
-        assert!(is_refused || is_named || site.send("GET", &format!("{path}?raw"), "").await.body == body, "{path}: {response:?}");
+        assert_eq!(with_parameter.header("hivemind-ignored"), Some("surprise"), "{path}");
+        let is_named = matches!(with_field.header("hivemind-ignored"), Some("body" | "surprise"));
+        assert!(is_named || site.send("GET", &format!("{path}?raw"), "").await.body == body, "{path}: {with_field:?}");
     }
     let register =
         async |fields: &str| site.send("PUT", "/v1/agent/service/register?wait=1s", &format!(r#"{{"name":"web",{fields}}}"#)).await;
-    for dropped in [
-        r#""Namespace":"other""#,
-        r#""Checks":[{"TTL":"1h","Surprise":1}]"#,
-        r#""TaggedAddresses":{"lan":{"Surprise":1}}"#,
-        r#""Check":{"HTTP":"http://127.0.0.1:1/","TCP":"127.0.0.1:1","Interval":"1s"}"#,
+    assert_eq!(register(r#""Namespace":"other""#).await.status, 400);
+    for (fields, ignored) in [
+        (r#""Checks":[{"TTL":"1h","Surprise":1}]"#, "Surprise, wait"),
+        (r#""TaggedAddresses":{"lan":{"Surprise":1}}"#, "Surprise, wait"),
+        (r#""Locality":"oslo","SocketPath":1"#, "Locality, SocketPath, wait"),
+        (r#""Check":{"TTL":"1h","FailuresBeforeWarning":"2","GRPC":false}"#, "FailuresBeforeWarning, wait"),
+        (r#""Check":{"HTTP":"tcp://127.0.0.1:1","Interval":"1s"}"#, "wait"),
+        (r#""Check":{"HTTP":"http://127.0.0.1:1/","TCP":"127.0.0.1:1","Interval":"1s"}"#, "TCP, wait"),
     ] {
-        assert_eq!(register(dropped).await.status, 400, "{dropped}");
+        let response = register(fields).await;
+        assert_eq!((response.status, response.header("hivemind-ignored")), (200, Some(ignored)), "{fields}");
     }
+    assert_eq!(site.send("GET", "/v1/agent/checks", "").await.json::<Value>()["service:web"]["Type"], "http");
     let accepted = register(r#""socket_path":"/a","Locality":{"Zone":"b"},"Unset":null,"Check":{"TTL":"1h","OutputMaxSize":9}"#).await;
     assert_eq!((accepted.status, accepted.header("hivemind-ignored")), (200, Some("OutputMaxSize, wait")));
-    let stored: Value = site.send("GET", "/v1/agent/service/web", "").await.json();
+    let stored: Value = site.send("GET", "/v1/agent/service/web?wait=5", "").await.json();
     assert!(stored["SocketPath"] == "/a" && stored["Locality"]["Zone"] == "b", "{stored}");
 }
 
@@ -112,7 +147,8 @@ async fn hosts_set_master_themselves_until_their_service_uses_a_lease() {
     // The lease ends by the deletion of its key, which also leaves the history.
     let forget_lease = |service: &str| site.tool(&format!("kv --table registry purge srv/{service}/leader"));
 
-    assert_eq!(claim("dm", "a", json!("yes")).await.status, 400);
+    let without_claim = claim("dm", "a", json!("yes")).await;
+    assert!(without_claim.status == 201 && !without_claim.body.contains("master"), "{without_claim:?}");
     let first = claim("dm", "a", json!(true)).await;
     assert_eq!(claim("dm", "a", json!(true)).await.header("etag"), first.header("etag"), "only a renewal");
     claim("dm", "b", json!(true)).await;

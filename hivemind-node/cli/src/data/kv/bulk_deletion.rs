@@ -51,10 +51,10 @@ impl Neighbors {
 
 impl Table {
     /// The route for the keys with a prefix. `None`: all keys.
-    async fn selection(&self, prefix: Option<&str>) -> Result<Route, CliError> {
+    async fn selection(&self, prefix: Option<&str>, printer: &Printer) -> Result<Route, CliError> {
         match prefix {
             Some("") => Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
-            Some(prefix) => Ok(routes::keys(&self.name).with("prefix", self.checked_prefix(prefix).await?)),
+            Some(prefix) => Ok(routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await)),
             None => Ok(routes::keys(&self.name).with("filter", ">")),
         }
     }
@@ -76,7 +76,7 @@ impl Table {
 
     /// Prints the keys that [`delete_many`](Self::delete_many) would delete.
     pub(super) async fn preview_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
-        let selection = self.selection(prefix).await?;
+        let selection = self.selection(prefix, printer).await?;
         let mut keys = Vec::new();
         let left_out = self.visit_selected(&selection, |key| keys.push(key)).await?;
         printer
@@ -129,7 +129,7 @@ impl Table {
 
     /// Deletes the keys with a prefix. `None`: all keys.
     pub(super) async fn delete_many(&self, prefix: Option<&str>, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
-        let selection = self.selection(prefix).await?;
+        let selection = self.selection(prefix, printer).await?;
         self.announce(&selection, prefix, is_confirmed, printer).await?;
         let request = selection.delete();
         let mut count = 0;

@@ -6,6 +6,7 @@ use hivemind_client::routes;
 
 use super::Table;
 use crate::error::CliError;
+use crate::terminal::printer::Printer;
 
 /// Gives a record of a table its key as it was written.
 pub(crate) fn restore_key(record: &mut Record) {
@@ -21,15 +22,16 @@ pub(super) fn with_written_key(error: CliError, key: &str) -> CliError {
 }
 
 impl Table {
-    /// The stored form of a prefix. Fails if the prefix finds nothing and is probably a mistake.
-    pub(super) async fn checked_prefix(&self, prefix: &str) -> Result<String, CliError> {
+    /// The stored form of a prefix. Warns if the prefix finds nothing and is probably a mistake.
+    pub(super) async fn checked_prefix(&self, prefix: &str, printer: &Printer) -> String {
         let stored = stored_prefix(prefix);
-        if let Some(refusal) = refusal_if_missing(prefix)
-            && !self.has_keys("prefix", &stored).await?
+        // If this read fails, the request of the command itself reports the reason.
+        if let Some(advice) = refusal_if_missing(prefix)
+            && matches!(self.has_keys("prefix", &stored).await, Ok(false))
         {
-            return Err(CliError::Refused(refusal));
+            printer.note(&format!("warning: {advice}"));
         }
-        Ok(stored)
+        stored
     }
 
     /// The key for a request that could create it. A new key with a space or an empty part is more likely a mistake in a script than

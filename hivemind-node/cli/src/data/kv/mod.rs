@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::key_escape::{stored_key, stored_prefix};
+use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::{KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::routes::{self, Route};
@@ -264,7 +264,7 @@ impl Table {
 
     async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut first = None;
-        self.print_pages(routes::keys(&self.name), &self.checked_prefix(prefix).await?, printer, |page| {
+        self.print_pages(routes::keys(&self.name), &self.checked_prefix(prefix, printer).await, printer, |page| {
             for entry in &mut page.records {
                 restore_key(&mut entry.record);
             }
@@ -319,11 +319,7 @@ impl Table {
     }
 
     async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
-        // The stream reports other errors, and waits for a node that does not answer.
-        if let Err(refusal @ CliError::Refused(_)) = self.checked_prefix(prefix).await {
-            return Err(refusal);
-        }
-        let path = routes::keys(&self.name).with("prefix", stored_prefix(prefix));
+        let path = routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await);
         if let Ok(first) = self.client.get::<Permitted<KeyEntries>>(&path.clone().with("limit", 1).with("consistency", "local")).await {
             note_left_out(first.left_out.as_ref(), printer);
         }

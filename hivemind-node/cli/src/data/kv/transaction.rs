@@ -31,7 +31,7 @@ impl Table {
             parsed.map_err(|reason| CliError::Usage(format!("cannot read {}: {reason}; --help shows the format", file.display())))?;
         for step in &mut steps {
             step.key = match step.action.as_str() {
-                "list" | "delete_all" => self.checked_prefix(&step.key).await?,
+                "list" | "delete_all" => self.checked_prefix(&step.key, printer).await,
                 _ => self.key_to_write(&step.key).await?,
             };
         }

@@ -154,7 +154,7 @@ impl Table {
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
         let resource = self.keys_with_flags().await?;
-        let prefix = self.checked_prefix(prefix).await?;
+        let prefix = self.checked_prefix(prefix, printer).await;
         // The marks are outside most prefixes, but belong to their keys.
         let protected = self.protected_paths(&prefix).await?;
         let mut marks = protected.iter().map(|path| Ok(Entry::mark(path)));

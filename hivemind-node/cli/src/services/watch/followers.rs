@@ -189,11 +189,8 @@ impl Follower {
                 && let Some(items) = incomplete.take()
             {
                 let is_first = !self.shared.lists.borrow().contains_key(&self.source);
-                if is_first
-                    && items.is_empty()
-                    && let Some(refusal) = self.source.refusal_if_empty()
-                {
-                    return Err(CliError::Refused(refusal));
+                if is_first && items.is_empty() {
+                    self.source.check_empty(&Printer::new(false))?;
                 }
                 self.replace(items);
             }

@@ -14,6 +14,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use crate::connection::client::ApiClient;
 use crate::data::kv::restore_key;
 use crate::error::CliError;
+use crate::terminal::printer::Printer;
 
 /// A list or object of the HTTP API that changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -166,12 +167,15 @@ impl Source {
         Item::of(&BTreeMap::from([(name, items.values().collect::<Vec<_>>())])).0
     }
 
-    /// The error if the first list is empty, for a name that is probably a mistake.
-    pub(super) fn refusal_if_empty(&self) -> Option<String> {
-        match self {
-            Source::Key(written) | Source::Keys(written) => refusal_if_missing(written),
-            _ => None,
+    /// Reports a name that is probably a mistake, after its first list was empty. An empty list is a valid result only for a prefix.
+    pub(super) fn check_empty(&self, printer: &Printer) -> Result<(), CliError> {
+        let (Source::Key(written) | Source::Keys(written)) = self else { return Ok(()) };
+        let Some(advice) = refusal_if_missing(written) else { return Ok(()) };
+        if matches!(self, Source::Key(_)) {
+            return Err(CliError::Refused(advice));
         }
+        printer.note(&format!("warning: {advice}"));
+        Ok(())
     }
 
     /// The message for a source that has not arrived in time.
