@@ -1,4 +1,4 @@
-//! Brings the state of this voter to that of the leader's snapshot, and keeps its files.
+//! Brings this voter to the state of the leader's snapshot. The voter keeps its own files.
 //!
 //! Each stream goes through the [stages](Stage): it removes the records that the snapshot lacks, and adds the new ones as a write would. All
 //! that is not in the maps comes with the manifest.

@@ -9,7 +9,7 @@ use crate::stream::{RecordPage, Stream};
 
 /// Pages start with this size, so that they also pass a slow link in time. In bytes.
 pub(super) const FIRST_PAGE_BYTES: u64 = 16 << 10;
-/// A node asks for no more records while it has this many times the usual amount in memory, or less room than that on the disk.
+/// A node stops asking for records while it has this many times the usual amount in memory, or less room than that on the disk.
 pub(super) const MEMORY_FACTOR: u64 = 3;
 /// The maximum number of ranges of revisions in a question.
 const MAX_RANGES: usize = 1_024;

@@ -151,7 +151,7 @@ impl Stream {
         Ok(page.ends.iter().try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
     }
 
-    /// Whether both have the same number of entries in each map, and this one misses no more records.
+    /// Whether both have the same number of entries in each map, and this one misses at most as many records.
     pub(crate) fn has_counts_of(&self, other: &Stream) -> bool {
         self.counts() == other.counts() && self.records.missing.count <= other.records.missing.count
     }
