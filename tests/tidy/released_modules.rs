@@ -45,6 +45,7 @@ const CRATES: &[Crate] = &[
         signatures: &[
             ("cluster_state/mod.rs", "command::Refusal"),
             ("cluster_state/region_sites.rs", "command::Refusal"),
+            ("role/mod.rs", "command::Command"),
             ("role/mod.rs", "command::Outcome"),
             ("wire/ephemeral.rs", "command::Refusal"),
         ],
@@ -76,7 +77,8 @@ fn searches_text(line: &str) -> bool {
 impl Crate {
     fn check(&self, file: &File) -> Vec<Finding> {
         let Some(inside) = file.path.strip_prefix(self.source) else { return Vec::new() };
-        if inside.starts_with("released/") {
+        // The network of the unit tests drives subsystems as a released program does.
+        if inside.starts_with("released/") || inside == "test_network.rs" {
             return Vec::new();
         }
         let code = without_released_exports(file);
