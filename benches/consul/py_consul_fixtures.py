@@ -6,14 +6,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from clusters import Cluster
+from harness.consul import ConsulCluster, HivemindCluster
 
 
 @pytest.fixture
 def consul_instance():
     # Fails if another program has the port.
     socket.create_server(("127.0.0.1", 8500)).close()
-    with Cluster(os.environ["KIND"], voters=1, first_port=8500) as cluster:
+    kind = {"hivemind": HivemindCluster, "consul": ConsulCluster}[os.environ["KIND"]]
+    with kind(voters=1, first_port=8500) as cluster:
         yield SimpleNamespace(port=8500, version=cluster.nodes[0].get("agent/self")["Config"]["Version"])
 
 

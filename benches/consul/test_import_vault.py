@@ -2,7 +2,8 @@
 
 import json
 
-from clusters import CLIENTS, free_port, send, until
+from harness import free_port, send, until
+from harness.consul import CLIENTS
 from moving_site import MovingSite
 
 POLICY = """

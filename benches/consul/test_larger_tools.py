@@ -5,12 +5,13 @@ import os
 
 import pytest
 
-from clusters import CLIENTS, Cluster, free_port, run, send, until
+from harness import CommandError, free_port, run, send, until
+from harness.consul import CLIENTS, HivemindCluster
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster("hivemind") as started:
+    with HivemindCluster() as started:
         yield started
 
 
@@ -50,7 +51,7 @@ def test_opentofu_keeps_a_protected_state_of_a_megabyte_and_locks_it(cluster):
     run(CLIENTS / "tofu", "init", **first)
     running = cluster.spawn("tofu", *apply, **first)
     until((folder / "started").exists)
-    with pytest.raises(AssertionError, match="Error acquiring the state lock"):
+    with pytest.raises(CommandError, match="Error acquiring the state lock"):
         run(*apply, **second)
     (folder / "go").touch()
     assert running.process.wait(90) == 0, running.log.read_text()

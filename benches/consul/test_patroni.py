@@ -10,7 +10,8 @@ import time
 import psutil
 import psycopg2
 
-from clusters import CLIENTS, Cluster, free_port, until
+from harness import free_port, until
+from harness.consul import CLIENTS, HivemindCluster
 
 
 class Database:
@@ -73,7 +74,7 @@ class Database:
 
 
 def test_patroni_never_has_two_primaries_and_loses_no_row(capsys):
-    with Cluster("hivemind") as cluster:
+    with HivemindCluster() as cluster:
         databases, acknowledged, doubles = [Database(cluster, node) for node in cluster.nodes], [], []
         numbers, stop = itertools.count(), threading.Event()
         cluster.callback(stop.set)

@@ -5,7 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from clusters import CLIENTS
+from harness.consul import CLIENTS
 
 # Tests that pass against Consul, with the reason why they do not here.
 DIFFERENT = {

@@ -6,9 +6,8 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
+from harness import PROGRAMS, run, until
 from systems import DNS_NODE, Hivemind
-
-from clusters import PROGRAMS, run, until
 
 # With this many, the neighborhood splits.
 NODES = 50
@@ -16,7 +15,7 @@ HOST = DNS_NODE + 1
 
 
 def lose_a_host(cluster: Hivemind) -> None:
-    cluster.processes[NODES - 1].kill()
+    cluster.programs[NODES - 1].kill()
     cluster.wait(35)
 
 
@@ -25,11 +24,11 @@ def write_keys(cluster: Hivemind) -> None:
     file, value = cluster.folder / "keys.json", base64.b64encode(bytes(1_000)).decode()
     file.write_text(json.dumps([{"key": str(number), "value": value} for number in range(3_000)]))
     for _ in range(15):
-        until(lambda: [cluster.tool(2, "kv", "import", file)])
+        until(lambda: [cluster.nodes[2].hivemind("kv", "import", file)])
     for node in range(HOST + 1):
-        cluster.tool(node, "kv", "show", "0")
-        cluster.tool(node, "status")
-    cluster.tool(0, "kv", "set", "a", "1")
+        cluster.nodes[node].hivemind("kv", "show", "0")
+        cluster.nodes[node].hivemind("status")
+    cluster.nodes[0].hivemind("kv", "set", "a", "1")
     cluster.wait(15)
 
 
@@ -42,8 +41,8 @@ def record(nodes: int, recorded: list[int], work: Callable[[Hivemind], None]) ->
             cluster.wait(15 if node in recorded else 0.3)
         work(cluster)
         for node in recorded:
-            cluster.processes[node].terminate()
-            cluster.processes[node].communicate(timeout=60)
+            cluster.programs[node].process.terminate()
+            cluster.programs[node].process.communicate(timeout=60)
         calls = "".join(file.read_text() for file in cluster.folder.glob("calls-*"))
     called = set(re.findall(r"(?m)^c?fn=\(\d+\) ([^'\n]+)", calls))
     symbols, names = (run("nm", "-p", "-S", form, PROGRAMS / "hivemind").splitlines() for form in ("--no-demangle", "--demangle"))

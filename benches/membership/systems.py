@@ -2,19 +2,15 @@
 
 import abc
 import base64
-import contextlib
-import json
 import os
 import selectors
-import shutil
 import socket
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterable
-from pathlib import Path
 
-from clusters import CLIENTS, PROGRAMS, run, send, until
+from harness import Node, Ports, Program, Sandbox, run, send, until
+from harness.consul import agent_command
 
 VOTERS = 3
 DNS_NODE = VOTERS
@@ -27,16 +23,14 @@ def name(node: int) -> str:
     return f"n{node:04}"
 
 
-class System(contextlib.ExitStack, abc.ABC):
+class System(Sandbox, abc.ABC):
     """The first three nodes are voters, and the next one answers DNS queries. Leaving the context ends all nodes."""
 
     zone = ""
 
     def __init__(self) -> None:
         super().__init__()
-        self.folder = Path(tempfile.mkdtemp())
-        self.callback(shutil.rmtree, self.folder)
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.programs: dict[int, Program] = {}
         self.outputs = self.enter_context(selectors.DefaultSelector())
 
     @abc.abstractmethod
@@ -57,11 +51,10 @@ class System(contextlib.ExitStack, abc.ABC):
         """From now on, `outputs` has what all nodes learn."""
 
     def start(self, node: int, command: Iterable[object]) -> None:
-        process = subprocess.Popen([str(word) for word in command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        self.processes[node] = self.enter_context(process)
-        self.callback(process.kill)
-        assert process.stdout
-        self.outputs.register(process.stdout, selectors.EVENT_READ, node)
+        program = self.spawn(name(node), *command, stdout=subprocess.PIPE)
+        self.programs[node] = program
+        assert program.process.stdout
+        self.outputs.register(self.enter_context(program.process.stdout), selectors.EVENT_READ, node)
 
     def read(self, seconds: float) -> Iterable[tuple[int, str]]:
         for key, _ in self.outputs.select(seconds):
@@ -80,26 +73,29 @@ class System(contextlib.ExitStack, abc.ABC):
 
 class Hivemind(System):
     zone = "node.hive"
-    token = ""
+    token: str | None = None
     site: tuple[str, ...] = ()
 
-    def tool(self, node: int, *arguments: object) -> str:
-        return run(PROGRAMS / "hivemind", "--config", self.folder / f"{node}/node.toml", *arguments).strip()
+    def __init__(self) -> None:
+        super().__init__()
+        self.nodes: dict[int, Node] = {}
 
     def command(self, node: int) -> list[object]:
-        folder = self.folder / str(node)
-        (folder / "hosts.d").mkdir(parents=True)
-        (folder / "hosts.d/host.toml").write_text(f'addresses = ["127.0.0.1"]\n[[service]]\nname = "{name(node)}"\nport = 80\n')
-        options = ["--roles", "dns_processor" if node == DNS_NODE else "host"] + ["--voter"] * (0 < node < VOTERS)
+        daemon = Node(self, name(node), ports=Ports(PEER_PORT + node, API_PORT + node, DNS_PORT))
+        self.nodes[node] = daemon
+        daemon.publish("host", f'addresses = ["127.0.0.1"]\n[[service]]\nname = "{name(node)}"\nport = 80\n')
+        daemon.roles = ["dns_processor" if node == DNS_NODE else "host"]
+        daemon.is_voter = node < VOTERS
+        daemon.own_options = list(self.site)
+        # All plain hosts share one token.
         if 0 < node <= DNS_NODE + 1:
-            self.token = until(lambda: self.tool(0, "token", "create", *options, *["--uses", 1_000] * (node > DNS_NODE)))
-        options += ["--name", name(node), "--listen", f"127.0.0.1:{PEER_PORT + node}", "--http-listen", f"127.0.0.1:{API_PORT + node}"]
-        options += ["--set", f"dns_processor.listen=127.0.0.1:{DNS_PORT}" if node == DNS_NODE else f"host.folder={folder}/hosts.d"]
-        self.tool(node, *(["join", self.token] if node else ["init"]), *options, *self.site, "--data-dir", folder / "data")
-        return [PROGRAMS / "hivemind-node", "--config", folder / "node.toml"]
+            uses = 1_000 if node > DNS_NODE else 1
+            self.token = until(lambda: self.nodes[0].hivemind("token", "create", *daemon.token_options(), "--uses", uses))
+        daemon.create(self.token)
+        return daemon.command()
 
     def follow(self) -> None:
-        for node in self.processes:
+        for node in self.programs:
             stream = self.enter_context(socket.create_connection(("127.0.0.1", API_PORT + node)))
             stream.sendall(b"GET /api/v1/events HTTP/1.1\r\nhost: localhost\r\naccept: text/event-stream\r\n\r\n")
             self.outputs.register(stream, selectors.EVENT_READ, node)
@@ -108,10 +104,10 @@ class Hivemind(System):
         return {"join": '"joined"', "crash": '"left"', "event": '"type":"drain'}
 
     def send_event(self, number: int) -> None:
-        self.tool(0, "drain", name(number))
+        self.nodes[0].hivemind("drain", name(number))
 
     def member_count(self) -> int:
-        return len(send(API_PORT, "GET", "/api/v1/members").json()["members"])
+        return len(self.nodes[0].api("members")["members"])
 
 
 class HivemindInSite(Hivemind):
@@ -136,22 +132,15 @@ class Consul(System):
     def command(self, node: int) -> list[object]:
         ports = {"http": API_PORT + node, "serf_lan": PEER_PORT + node, "server": SERVER_PORT + node, "serf_wan": -1}
         settings = {
-            "node_name": name(node),
-            "data_dir": str(self.folder / str(node)),
-            "bind_addr": "127.0.0.1",
-            "disable_update_check": True,
             "server": node < VOTERS,
             "bootstrap_expect": VOTERS * (node < VOTERS),
-            "retry_join": [f"127.0.0.1:{PEER_PORT}"],
-            "retry_interval": "1s",
             "encrypt": KEY,
             "log_level": "debug",  # Only this level shows events.
             "limits": {"rpc_max_conns_per_client": 10_000},
             "ports": ports | {"dns": DNS_PORT if node == DNS_NODE else -1},
             "service": {"name": name(node)},
         }
-        (self.folder / f"{node}.json").write_text(json.dumps(settings))
-        return [CLIENTS / "consul", "agent", "-config-file", self.folder / f"{node}.json"]
+        return agent_command(self.folder / name(node), name(node), PEER_PORT, **settings)
 
     def send_event(self, number: int) -> None:
         send(API_PORT, "PUT", f"/v1/event/fire/event-{number}-").json()

@@ -1,11 +1,10 @@
 """The service `shop`: web servers that answer with their site, and a real nginx in front of them."""
 
 import socketserver
-import subprocess
 import threading
 
-from cluster import Host
-from voters import wait_until
+from harness import run, send, wait_until
+from topology import Host
 
 PORT = 8080
 HOST_FILE = f"""
@@ -54,8 +53,12 @@ def add_proxy(host: Host) -> None:
         f"http {{\naccess_log off;\n{temporary}include conf.d/*.conf;\n}}\n"
     )
     with host.entered():
-        subprocess.run(["nginx", "-e", folder / "error.log", "-c", main_file], check=True, timeout=60)
+        run("nginx", "-e", folder / "error.log", "-c", main_file)
     wait_until("nginx runs", (folder / "nginx.pid").exists)
     host.roles.append("nginx")
-    for setting in ("direct=true", f"main_file={main_file}", f"config={folder}/conf.d/hivemind.conf"):
-        host.settings += ["--set", f"nginx.{setting}"]
+    host.settings |= {"nginx.direct": "true", "nginx.main_file": str(main_file), "nginx.config": f"{folder}/conf.d/hivemind.conf"}
+
+
+def answering_site(proxy: Host) -> str:
+    with proxy.entered():
+        return send(80, "GET", "/", headers={"Host": "localhost"}, timeout=30).text

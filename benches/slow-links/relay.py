@@ -2,56 +2,15 @@
 
 import heapq
 import itertools
-import random
 import selectors
 import socket
 import threading
 import time
-from dataclasses import dataclass
+
+from harness.links import Link
 
 # The headers of IPv4 and UDP.
 HEADER_BYTES = 28
-
-
-@dataclass(frozen=True)
-class Shape:
-    """Times are in seconds. All but the round trip apply to each direction."""
-
-    round_trip: float = 0
-    bits_per_second: float = 1e9
-    loss: float = 0
-    queue: float = 1
-    mtu: int = 1500
-
-
-@dataclass
-class Direction:
-    shape: Shape
-    # Including the packets that were lost or dropped.
-    sent_bytes: int = 0
-    free_at: float = 0
-
-    def arrival(self, size: int, now: float) -> float | None:
-        """When a packet leaves the link, if at all."""
-        self.sent_bytes += size
-        if size > self.shape.mtu or self.free_at > now + self.shape.queue:
-            return None
-        self.free_at = max(self.free_at, now) + size * 8 / self.shape.bits_per_second
-        if random.random() < self.shape.loss:
-            return None
-        return self.free_at + self.shape.round_trip / 2
-
-
-class Link:
-    """Connects one host to all others."""
-
-    def __init__(self) -> None:
-        self.up = Direction(Shape())
-        self.down = Direction(Shape())
-
-    def set(self, shape: Shape) -> None:
-        self.up.shape = shape
-        self.down.shape = shape
 
 
 class Relay(threading.Thread):

@@ -4,7 +4,8 @@ import contextlib
 import json
 import subprocess
 
-from clusters import CLIENTS, PROGRAMS, Cluster, Node, free_port, until
+from harness import PROGRAMS, free_port, until
+from harness.consul import CLIENTS, ConsulAgent, HivemindCluster
 
 ROOT = "6f0c1d52-0000-4000-8000-1b7e7c1d9a01"
 SETTINGS = """
@@ -29,7 +30,7 @@ class MovingSite(contextlib.ExitStack):
     def __init__(self, files, has_acl=True):
         super().__init__()
         try:
-            self.cluster = self.enter_context(Cluster("hivemind", voters=1))
+            self.cluster = self.enter_context(HivemindCluster(voters=1))
             self.start_consul(files, has_acl)
             self.start_host("read" if has_acl else "write")
         except BaseException:
@@ -37,11 +38,11 @@ class MovingSite(contextlib.ExitStack):
             raise
 
     def start_consul(self, files, has_acl):
-        self.consul = Node("consul", self.cluster.folder / "consul", free_port(), dns_port=free_port())
+        self.consul = ConsulAgent(self.cluster, "web1")
         self.files = self.consul.folder / "consul.d"
         self.files.mkdir(parents=True)
-        ports = {"http": self.consul.port, "dns": self.consul.dns_port, "lan": free_port(), "wan": free_port(), "server": free_port()}
-        self.gossip_port = ports["lan"]
+        ports = {"http": self.consul.port, "dns": self.consul.dns_port, "lan": self.consul.gossip_port}
+        ports |= {"wan": free_port(), "server": free_port()}
         settings = (SETTINGS + ACL * has_acl) % (ports | {"folder": self.consul.folder, "root": ROOT})
         for name, text in (files | {"agent.hcl": settings}).items():
             (self.files / name).write_text(text)
@@ -54,31 +55,17 @@ class MovingSite(contextlib.ExitStack):
 
     def add_agent(self, name):
         """A client agent without ACLs and services."""
-        agent = Node(name, self.cluster.folder / f"consul-{name}", free_port())
-        agent.folder.mkdir()
-        settings = {
-            "datacenter": "fra1",
-            "node_name": name,
-            "data_dir": str(agent.folder / "data"),
-            "bind_addr": "127.0.0.1",
-            "disable_update_check": True,
-            "retry_join": [f"127.0.0.1:{self.gossip_port}"],
-            "ports": {"http": agent.port, "dns": free_port(), "serf_lan": free_port()},
-        }
-        (agent.folder / "agent.json").write_text(json.dumps(settings))
-        agent.program = self.cluster.spawn(f"consul-{name}", CLIENTS / "consul", "agent", "-config-file", agent.folder / "agent.json")
+        agent = ConsulAgent(self.cluster, name)
+        agent.start(self.consul, datacenter="fra1")
         until(lambda: agent.get(f"health/node/{name}"))
         return agent
 
     def start_host(self, anonymous):
         self.voter, self.admin = self.cluster.nodes[0], self.cluster.folder / "admin"
         self.admin.write_text(self.voter.hivemind("credential", "create", "mover", "--right", "admin"))
-        self.host = self.cluster.add(anonymous, self.consul.port, name="web1", dns=True, own_settings=["consul_api.datacenter=fra1"])
-        self.host_files = self.host.folder / "hosts"
-        self.host.program.kill()
-        file = self.host.folder / "node.toml"
-        file.write_text(file.read_text().replace("dc1.consul.", "fra1.consul."))
-        self.host.program.start()
+        settings = {"http.anonymous": anonymous, "consul_api.datacenter": "fra1", "dns_processor.zones": "hive.,consul.,fra1.consul."}
+        self.host = self.cluster.add("web1", port=self.consul.port, dns=True, settings=settings)
+        self.host_files = self.host.host_files
         until(lambda: self.host.resolve("web1.node.fra1.consul A")[1] and json.loads(self.hivemind("services", "--json"))["complete"])
 
     def call(self, method, path, body=b""):
@@ -98,7 +85,7 @@ class MovingSite(contextlib.ExitStack):
         return self.host.hivemind("--credential-file", self.admin, *arguments)
 
     def start_import(self, *options, token=ROOT, has_credential=True):
-        command = [PROGRAMS / "hivemind", "--config", self.host.folder / "node.toml", "import", "consul", self.files, *options]
+        command = [PROGRAMS / "hivemind", "--config", self.host.config, "import", "consul", self.files, *options]
         command += ["--credential-file", self.admin] * has_credential
         environment = self.consul.environment() | {"CONSUL_HTTP_TOKEN": token}
         return subprocess.Popen([str(word) for word in command], env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

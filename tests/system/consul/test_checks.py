@@ -3,7 +3,7 @@
 import http.server
 import threading
 
-from clusters import until
+from harness import until
 
 
 class Pages(http.server.BaseHTTPRequestHandler):

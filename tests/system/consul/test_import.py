@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from clusters import PROGRAMS, free_port, send, until
+from harness import PROGRAMS, free_port, send, until
 from moving_site import READS_CATALOG, ROOT, MovingSite
 
 # Vault encrypts each part of the path of a secret, which makes it about 70 bytes.
@@ -195,7 +195,7 @@ def interrupt(site, is_last, stop=None):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             if has_passed.is_set():
                 return
-            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.host.http_port, timeout=90)) as node:
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.host.ports.http, timeout=90)) as node:
                 node.request(self.command, self.path, body, {name: value for name, value in self.headers.items() if name.lower() != "host"})
                 response = node.getresponse()
                 answer = response.read()
@@ -312,7 +312,7 @@ def test_afterwards_programs_work_with_their_tokens_and_names_have_the_same_answ
     assert site.status(secrets["vault"], "PUT", "agent/check/pass/worker-alive") == 403
     assert site.status(secrets["worker"], "PUT", "agent/check/pass/worker-alive") == 200
     until(lambda: site.host.resolve("worker.service.consul A")[1] and site.host.resolve("vault.service.consul A")[1])
-    assert send(site.voter.http_port, "GET", "/api/v1/kv/shop/size", headers={"Authorization": f"Bearer {secrets['shop']}"}).status == 200
+    assert send(site.voter.ports.http, "GET", "/api/v1/kv/shop/size", headers={"Authorization": f"Bearer {secrets['shop']}"}).status == 200
 
 
 def test_a_site_without_acls_moves_without_a_credential():

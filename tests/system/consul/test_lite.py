@@ -6,17 +6,25 @@ import re
 import socket
 import sys
 
-from clusters import PROGRAMS, free_port, send, until
+import pytest
+
+from harness import PROGRAMS, Sandbox, free_port, send, until
+
+
+@pytest.fixture
+def sandbox():
+    with Sandbox() as empty:
+        yield empty
 
 
 @contextlib.contextmanager
-def start_lite(cluster, folder, *options):
+def start_lite(sandbox, folder, *options):
     hosts = folder / "hosts"
     hosts.mkdir()
     (hosts / "web1.toml").write_text('addresses = ["127.0.0.1"]\n[[http]]\nnames = ["localhost"]\nservice = "my-shop"\n')
     ports = ["--http-listen", "127.0.0.1:0", "--dns-listen", "127.0.0.1:0"]
-    environment = os.environ | {"XDG_RUNTIME_DIR": str(cluster.folder)}
-    lite = cluster.spawn(folder.name, PROGRAMS / "hivemind-lite", "--hosts", hosts, *ports, *options, env=environment)
+    environment = os.environ | {"XDG_RUNTIME_DIR": str(sandbox.folder)}
+    lite = sandbox.spawn(folder.name, PROGRAMS / "hivemind-lite", "--hosts", hosts, *ports, *options, env=environment)
     try:
         until(lambda: "ready in" in lite.log.read_text())
         yield lite.log
@@ -26,17 +34,17 @@ def start_lite(cluster, folder, *options):
         lite.process.wait(30)
 
 
-def test_a_registered_service_gets_requests_from_nginx(cluster, tmp_path):
+def test_a_registered_service_gets_requests_from_nginx(sandbox, tmp_path):
     front, back = free_port(), free_port()
-    cluster.spawn("shop", sys.executable, "-m", "http.server", "--bind", "127.0.0.7", back, cwd=tmp_path)
-    with start_lite(cluster, tmp_path, f"--nginx=127.0.0.1:{front}") as log:
+    sandbox.spawn("shop", sys.executable, "-m", "http.server", "--bind", "127.0.0.7", back, cwd=tmp_path)
+    with start_lite(sandbox, tmp_path, f"--nginx=127.0.0.1:{front}") as log:
         port = int(until(lambda: re.search(r"tools for Consul at 127.0.0.1:(\d+)\n", log.read_text()))[1])
         service = {"Name": "My_Shop", "Address": "127.0.0.7", "Port": back}
         until(lambda: send(port, "PUT", "/v1/agent/service/register", service).status == 200)
         until(lambda: "web1.toml" in send(front, "GET", "/hosts/", headers={"Host": "localhost"}).text)
 
 
-def test_a_taken_port_is_only_a_notice(cluster, tmp_path):
+def test_a_taken_port_is_only_a_notice(sandbox, tmp_path):
     port = free_port()
-    with socket.create_server(("127.0.0.1", port)), start_lite(cluster, tmp_path, f"--consul-listen=127.0.0.1:{port}") as log:
+    with socket.create_server(("127.0.0.1", port)), start_lite(sandbox, tmp_path, f"--consul-listen=127.0.0.1:{port}") as log:
         assert "--consul-listen" in log.read_text()

@@ -7,12 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from clusters import until
+from harness import until
 
 
 @pytest.fixture(scope="module")
 def host(cluster):
-    node = cluster.add(name="db1-example-org", dns=True, meta={"rack": "b1"})
+    node = cluster.add(name="db1-example-org", dns=True, settings={"labels": "rack=b1"})
     until(lambda: node.get("catalog/nodes?node-meta=rack:b1") and node.put("kv/ready"))
     return node
 
@@ -63,7 +63,7 @@ def test_a_proxy_registers_itself_with_brackets_around_its_ipv4_address(host):
 
 def test_an_exporter_reads_all_that_it_needs_on_a_plain_host(cluster, host):
     host.put("agent/service/register", {"Name": "exported", "Check": {"TTL": "1h", "Status": "passing"}})
-    assert host.get("status/leader") in host.get("status/peers") and len(host.get("agent/members?wan=1")) == cluster.voters
+    assert host.get("status/leader") in host.get("status/peers") and len(host.get("agent/members?wan=1")) == len(cluster.voters)
     assert {member["Name"] for member in host.get("agent/members")} <= {node["Node"] for node in host.get("catalog/nodes?stale=")}
     assert all(host.get(f"health/service/{name}?stale=") for name in host.get("catalog/services?stale="))
     (own,) = host.get("agent/health/service/name/exported?format=json")

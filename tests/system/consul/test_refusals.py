@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from clusters import Cluster, until
+from harness import until
+from harness.consul import HivemindCluster
 
 UNKNOWN = "11111111-2222-3333-4444-555555555555"
 
@@ -67,7 +68,7 @@ def test_bad_input_is_refused_and_changes_nothing(cluster, line, body, status, w
 
 
 def test_a_token_has_the_grants_of_its_credential_and_is_not_logged(cluster):
-    voter, host = cluster.nodes[0], cluster.add(anonymous="read")
+    voter, host = cluster.nodes[0], cluster.add(settings={"http.anonymous": "read"})
     token = voter.hivemind("credential", "create", "tofu", "--grant", "write global/kv/state", "--grant", "register own")
     voter.hivemind("kv", "protect", "state")
     until(lambda: host.put(f"kv/state/a?token={token}", b"secret"))
@@ -116,13 +117,13 @@ def test_a_prefix_can_have_more_keys_than_a_page_or_a_transaction(cluster):
 
 
 def test_without_a_quorum_stale_reads_and_checks_go_on():
-    with Cluster("hivemind") as cluster:
+    with HivemindCluster() as cluster:
         host, (voter, *others, _) = cluster.add(), cluster.nodes
         session = until(lambda: host.put("session/create", {"TTL": "1h", "Checks": []}))["ID"]
         assert host.put(f"kv/held?acquire={session}", 1)
         for node in others:
             node.program.kill()
-        until(lambda: json.loads(host.hivemind("status", "--json"))["condition"]["degraded"])
+        until(lambda: host.api("status")["condition"]["degraded"])
         lines = ["GET kv/held", "PUT kv/other", f"PUT session/renew/{session}", "GET catalog/services", "GET catalog/services?consistent"]
         with ThreadPoolExecutor(len(lines)) as pool:
             assert list(pool.map(lambda line: host.send(*line.split()).status, lines)) == [500] * len(lines)

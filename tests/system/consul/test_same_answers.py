@@ -13,7 +13,8 @@ from urllib.parse import quote
 
 import pytest
 
-from clusters import Cluster, until
+from harness import until
+from harness.consul import ConsulCluster
 
 SEEDS = range(int(os.environ.get("SEEDS", "2")))
 KEYS = ["a", "ab", "a/", "a/b", "a/b c", "a/*", "ü"]
@@ -41,21 +42,20 @@ FILTERS = [
 UUID = "[0-9a-f-]{36}"
 
 
-def add_plain_host(cluster):
-    node = cluster.add(name="plain", dns=True, meta={"rack": "a7"}, own_settings=["consul_api.ignore_unknown_tokens=true"])
+def when_ready(node):
     until(lambda: node.get("catalog/nodes?node-meta=rack:a7") and node.get("health/node/plain") and node.put("kv/ready"))
     return node
 
 
 @pytest.fixture(scope="module")
 def host(cluster):
-    return add_plain_host(cluster)
+    return when_ready(cluster.add("plain", dns=True, settings={"labels": "rack=a7", "consul_api.ignore_unknown_tokens": "true"}))
 
 
 @pytest.fixture(scope="module")
 def consul():
-    with Cluster("consul", voters=1) as started:
-        yield add_plain_host(started)
+    with ConsulCluster(voters=1) as started:
+        yield when_ready(started.add("plain", node_meta={"rack": "a7"}))
 
 
 def key_requests(node, seed):
@@ -321,7 +321,7 @@ def test_the_names_and_the_health_of_a_host(cluster, host, consul):
         for question in questions if status == 200 else questions[:1]:
             assert bool(until_same(nodes, lambda node, question=question: node.resolve(question))[1]) == (status != 503)
     assert [health(node, f"{kind}/none") for node in nodes for kind in ("id", "name")] == [(404, True)] * 4
-    assert len(host.resolve("consul.service.consul SRV")[1]) == cluster.voters
+    assert len(host.resolve("consul.service.consul SRV")[1]) == len(cluster.voters)
     assert host.resolve("plain.example.org.node.dc1.consul A") == host.resolve("plain.node.hive A") != ("NXDOMAIN", [])
     assert host.resolve("none.example.org.node.consul A") == ("NXDOMAIN", [])
 

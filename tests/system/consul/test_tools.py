@@ -5,7 +5,8 @@ import sys
 
 import pytest
 
-from clusters import CLIENTS, free_port, send, until
+from harness import free_port, send, until
+from harness.consul import CLIENTS
 
 
 def test_keys_are_those_of_hivemind_and_survive_export_and_import(cluster):

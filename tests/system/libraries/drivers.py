@@ -8,15 +8,19 @@ import contextlib
 import itertools
 import json
 import queue
-import signal
 import subprocess
 import sys
 import threading
 from pathlib import Path
 
-from clusters import PROGRAMS, Cluster, until
+from harness import PROGRAMS, until
+from harness.consul import HivemindCluster
 
 TIMEOUT = 120
+RUST_DRIVER = PROGRAMS / "examples/story_driver"
+PYTHONS = {"python": sys.executable, "newest": Path("target/newest-python/bin/python").absolute()}
+# The drivers whose arguments are endpoints.
+COMMANDS = {"http": [RUST_DRIVER]} | {name: [python, Path(__file__).with_name("driver.py")] for name, python in PYTHONS.items()}
 
 
 class Failure(Exception):
@@ -77,33 +81,21 @@ class Driver:
             return self("put", "probe", b"", **options)
 
 
-@contextlib.contextmanager
-def paused(*processes):
-    for process in processes:
-        process.send_signal(signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for process in processes:
-            process.send_signal(signal.SIGCONT)
-
-
-class Site(Cluster):
+class Site(HivemindCluster):
     def __init__(self):
-        super().__init__("hivemind")
+        super().__init__()
         self.tool = self.nodes[0].hivemind
-        self.endpoints = [f"http://127.0.0.1:{node.http_port}" for node in self.nodes]
+        self.endpoints = [f"http://127.0.0.1:{node.ports.http}" for node in self.nodes]
+
+    def set_up(self):
+        super().set_up()
+        self.credential = self.tool("credential", "create", "stories", "--grant", "write global/*")
 
     def start_drivers(self):
-        self.credential = self.tool("credential", "create", "stories", "--grant", "write global/*")
         (self.folder / "token").write_text(self.tool("token", "create"))
-        rust = PROGRAMS / "examples/story_driver"
-        self.drivers = [
-            Driver(self, "embedded", rust, "embedded", self.folder / "embedded", self.folder / "token"),
-            Driver(self, "http", rust, *self.endpoints),
-            Driver(self, "python", sys.executable, Path(__file__).with_name("driver.py"), *self.endpoints),
-        ]
+        self.drivers = [Driver(self, "embedded", RUST_DRIVER, "embedded", self.folder / "embedded", self.folder / "token")]
+        self.drivers += [Driver(self, name, *command, *self.endpoints) for name, command in COMMANDS.items()]
 
     def until_healthy(self):
         for node in self.nodes:
-            until(lambda node=node: node.hivemind("kv", "set", "probe", "1"))
+            until(lambda node=node: node.request("PUT", "/api/v1/kv/probe", 1))

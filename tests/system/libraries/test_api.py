@@ -9,7 +9,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from clusters import run
+from harness import run
 
 NODE_MODULES = Path("target/generators/node_modules").absolute()
 

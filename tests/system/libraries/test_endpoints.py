@@ -3,17 +3,14 @@
 import contextlib
 import http.client
 import json
-import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 import pytest
 
-from clusters import PROGRAMS, free_port, run, send, until
-from drivers import Driver
+from drivers import COMMANDS, Driver
+from harness import PROGRAMS, free_port, run, send, until
 
-COMMANDS = {"http": [PROGRAMS / "examples/story_driver"], "python": [sys.executable, Path(__file__).with_name("driver.py")]}
 JSON = {"Content-Type": "application/json"}
 
 
@@ -25,7 +22,7 @@ class Relay(BaseHTTPRequestHandler):
         if self.server.hangs(self.path):
             self.server.ended.wait()
             return
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.node.http_port, timeout=90)) as node:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.node.ports.http, timeout=90)) as node:
             node.request(self.command, self.path, body, {name: value for name, value in self.headers.items() if name.lower() != "host"})
             response = node.getresponse()
             answer = response.read()
@@ -90,7 +87,7 @@ def test_a_worker_keeps_its_record_through_another_node(site, relay, client):
     relay.hangs = lambda path: "/extend" in path
     client.begin("consume", stream, "all").next()
     # That is longer than the timeout.
-    rival = send(site.nodes[2].http_port, "POST", f"/api/v1/streams/{stream}/consumers/all/fetch?wait=13s", {}, JSON)
+    rival = send(site.nodes[2].ports.http, "POST", f"/api/v1/streams/{stream}/consumers/all/fetch?wait=13s", {}, JSON)
     assert rival.json()["records"] == []
 
 
@@ -99,7 +96,7 @@ def test_an_instance_on_localhost_never_moves_to_another_machine(site, relay, cl
     client.begin("register", name, "one", "http://localhost:8080").next()
 
     def instances():
-        return send(site.nodes[0].http_port, "GET", f"/srv/{name}").json()
+        return send(site.nodes[0].ports.http, "GET", f"/srv/{name}").json()
 
     assert instances()
     relay.hangs = lambda path: name in path
@@ -107,7 +104,7 @@ def test_an_instance_on_localhost_never_moves_to_another_machine(site, relay, cl
     relay.hangs = lambda _: False
     relay.ended.set()
     until(instances)
-    entry = send(site.nodes[0].http_port, "GET", f"/api/v1/streams/registry/records?filter=srv/{name}/one").json()["records"][-1]["text"]
+    entry = send(site.nodes[0].ports.http, "GET", f"/api/v1/streams/registry/records?filter=srv/{name}/one").json()["records"][-1]["text"]
     assert json.loads(entry)["@member"] == relay.node.name
 
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from clusters import PROGRAMS, free_port, run, until
+from drivers import PYTHONS
+from harness import PROGRAMS, free_port, run, until
 
 EXAMPLES = Path(os.environ.get("HIVEMIND_EXAMPLES", PROGRAMS / "examples"))
 
@@ -34,10 +35,11 @@ def test_the_python_examples_work_with_the_package_from_a_git_url(site, shop):
     assert (shop / "lib/hivemind_client/py.typed").exists()
     tour, worker = (block.replace("Client(", f"Client({site.endpoints}, ") for block in blocks("programs.md", "python"))
     options = {"cwd": shop, "env": {"PYTHONPATH": shop / "lib"}}
-    assert run(sys.executable, "-c", tour, **options).startswith("blue\n")
-    program = site.spawn("worker", sys.executable, "-uc", worker, **options)
-    until(lambda: "eu.created" in program.log.read_text())
-    program.kill()
+    for name, python in PYTHONS.items():
+        assert run(python, "-c", tour, **options).startswith("blue\n")
+        program = site.spawn(f"worker-{name}", python, "-uc", worker, **options)
+        until(lambda program=program: "eu.created" in program.log.read_text())
+        program.kill()
 
 
 def test_the_rust_example_works(site, shop):

@@ -1,4 +1,7 @@
-"""One list of stories for the embedded client, the HTTP client and the Python package. All three go through each story at the same time."""
+"""One list of stories for the embedded client, the HTTP client and the Python package.
+
+The package runs with the Python of the system, and with the newest one. All four go through each story at the same time.
+"""
 
 import contextlib
 import itertools
@@ -8,11 +11,23 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from clusters import send, until
-from drivers import TIMEOUT, Failure, paused
+from drivers import TIMEOUT, Failure
+from harness import paused, send, until
 
 BINARY = bytes(range(256))
 TEMPORARY = {"no-quorum", "unavailable", "outcome-unknown", "too-many-requests"}
+
+
+@pytest.fixture(scope="module")
+def drivers(started_site):
+    started_site.start_drivers()
+    return started_site.drivers
+
+
+@pytest.fixture(autouse=True)
+def working_drivers(site, drivers):
+    for driver in drivers:
+        until(driver.works)
 
 
 def with_each(site, story):
@@ -99,7 +114,7 @@ def test_a_lock_and_an_instance_last_until_their_program_ends_them(site, client)
     name = f"lasting-{client.name}"
 
     def instances():
-        return send(site.nodes[0].http_port, "GET", f"/srv/{name}").json()
+        return send(site.nodes[0].ports.http, "GET", f"/srv/{name}").json()
 
     registration = client.begin("register", name, "one", "http://192.0.2.1:8080")
     registration.next()
@@ -135,7 +150,7 @@ def test_a_failed_record_comes_again_later_and_can_be_retried_alone(site, client
         return json.loads(site.tool("consumer", "show", stream, "work", "--json"))
 
     [failed] = until(lambda: consumer()["failed_records"])
-    written = send(site.nodes[0].http_port, "GET", f"/api/v1/streams/{stream}/records").json()["records"][0]
+    written = send(site.nodes[0].ports.http, "GET", f"/api/v1/streams/{stream}/records").json()["records"][0]
     # Both are times of the region, which has kept the delays of 1 s and 2 s.
     assert failed["time_ms"] - written["time_ms"] >= 3000
     site.tool("consumer", "retry", stream, "work")
@@ -257,7 +272,7 @@ def test_kills_and_pauses_lose_no_increment_change_or_record(site):
         for load, (count, records) in zip(loads, before, strict=True):
             until(lambda load=load, count=count, records=records: load.progress()[0] > count + 1 and load.progress()[1] > records + 1)
 
-    with ThreadPoolExecutor(33) as pool, contextlib.ExitStack() as at_end:
+    with ThreadPoolExecutor(11 * len(loads)) as pool, contextlib.ExitStack() as at_end:
         at_end.callback(is_over.set)
         tasks = [pool.submit(repeat, load.counter.increment, TEMPORARY | {"changed", "conflict"}, 0.5) for load in loads for _ in range(10)]
         tasks += [pool.submit(repeat, load.write, TEMPORARY, 0.2) for load in loads]
@@ -291,11 +306,11 @@ def test_without_a_quorum_each_error_says_whether_anything_may_have_changed(site
         reads = [client.begin("get", "probe") for client in site.drivers]
         failures = with_each(site, lambda client: failure_of(client, "put", f"quorum/{client.name}", b"1"))
         assert set(failures) <= {("no-quorum", False), ("outcome-unknown", True)}
-        assert [failure_of(read.next) for read in reads] == [("no-quorum", False)] * 3
-        assert [lock.reply(True).next() for lock in locks] == [False] * 3
+        assert [failure_of(read.next) for read in reads] == [("no-quorum", False)] * len(site.drivers)
+        assert [lock.reply(True).next() for lock in locks] == [False] * len(site.drivers)
 
         # After any other status, a browser would not connect again.
-        stream = send(site.nodes[0].http_port, "GET", "/api/v1/kv", headers={"Accept": "text/event-stream", "Last-Event-ID": "1"})
+        stream = send(site.nodes[0].ports.http, "GET", "/api/v1/kv", headers={"Accept": "text/event-stream", "Last-Event-ID": "1"})
         assert stream.status == 200 and stream.text.startswith("retry: 1000\nevent: unavailable\nid: 1\n")
     finally:
         for node in site.nodes[1:]:

@@ -1,22 +1,18 @@
-"""Measures transfers and membership on slow links. The exit status is 1 if a figure is beyond its limit."""
+"""Measures transfers and membership on slow links, in about 15 minutes. The exit status is 1 if a figure is beyond its limit."""
 
-import argparse
 import os
 import socket
-import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+from harness import CommandError, wait_until
+from harness.links import Direction, Shape
+from harness.report import Figure, Figures, report_rows
 from linked_hosts import SYSLOG_PORT, Host, cluster
-from relay import Direction, Shape
-from voters import wait_until
 
-# A line of the report, and whether its figure is within the limit.
-Figure = tuple[str, bool]
-Figures = Iterator[Figure]
 SLOW = Shape(round_trip=0.6, bits_per_second=512_000, loss=0.02)
 # Seconds for the traffic of a join to end, and for repeated bodies to show.
 SETTLING = 8
@@ -39,18 +35,18 @@ def transfer(what: str, size: int, direction: Direction, action: Callable[[], ob
 
 
 def print_output(asker: Host, ship: Host, size: int) -> None:
-    printed = asker.tool("run", "--on", ship.name, "--domain", "large", "--", "sh", "-c", f"head -c {size} /dev/zero | tr '\\0' '#'")
+    printed = asker.hivemind("run", "--on", ship.name, "--domain", "large", "--", "sh", "-c", f"head -c {size} /dev/zero | tr '\\0' '#'")
     assert printed.count("#") == size, f"{printed.count('#')} of {size} bytes have arrived"
 
 
 def time_echo(voter: Host, ship: Host) -> float:
     start = time.monotonic()
-    assert "| hi" in voter.tool("run", "--on", ship.name, "--", "echo", "hi")
+    assert "| hi" in voter.hivemind("run", "--on", ship.name, "--", "echo", "hi")
     return time.monotonic() - start
 
 
 def stays(what: str, voter: Host, ship: Host) -> Figure:
-    removals = voter.request("GET", f"/api/v1/members/{ship.name}/history").count(b'"left"')
+    removals = voter.request("GET", f"/api/v1/members/{ship.name}/history").count('"left"')
     return f"{what}: the host was removed {removals} times", removals == 0
 
 
@@ -58,7 +54,7 @@ def write() -> Figures:
     with cluster(SLOW) as (voters, ship):
         value = text(100_000)
         yield transfer("a write of 100 kB", len(value), ship.link.up, lambda: ship.request("PUT", "/api/v1/kv/large", value))
-        assert voters[0].get("kv/large") == value
+        assert voters[0].api("kv/large") == value
 
 
 def table(keys: int) -> Figures:
@@ -69,8 +65,8 @@ def table(keys: int) -> Figures:
 
         def copy() -> None:
             # The first read starts the copy.
-            ship.get("kv/small")
-            wait_until("the host has its copy", lambda: any(copy["keys"] > keys for copy in ship.get("status")["table_copies"]), 120)
+            ship.api("kv/small")
+            wait_until("the host has its copy", lambda: any(copy["keys"] > keys for copy in ship.api("status")["table_copies"]), 120)
 
         yield transfer(f"a table of 400 kB in {keys} keys", 400_000, ship.link.down, copy)
 
@@ -100,7 +96,7 @@ def echo() -> Figures:
         voters[0].request("PUT", "/api/v1/kv/small", 1)
         time.sleep(SETTLING)
         # The copy of the table fills one direction, and the output the other.
-        ship.get("kv/small")
+        ship.api("kv/small")
         large = pool.submit(print_output, voters[0], ship, 600_000)
         time.sleep(4)
         seconds = max(time_echo(voters[0], ship) for _ in range(3))
@@ -143,7 +139,7 @@ def blocked() -> Figures:
         megabytes = (ship.link.up.sent_bytes - before) * 720 / 1e6
         yield f"attempts to connect, in the third and fourth minute without UDP: {megabytes:.0f} MB a day", megabytes <= 100
         ship.link.set(Shape())
-        seconds = wait_until("the host is back", lambda: voters[0].get(f"members/{ship.name}"))
+        seconds = wait_until("the host is back", lambda: voters[0].api(f"members/{ship.name}"))
         yield f"the return after that: {seconds:.1f} s", seconds <= 5
 
 
@@ -155,7 +151,7 @@ def stall() -> Figures:
         pool.submit(ship.request, "PUT", "/api/v1/kv/large", text(100_000))
 
         def stalls() -> list[str]:
-            return [str(problem["message"]) for problem in ship.get("problems")["problems"] if "progress" in problem["message"]]
+            return [str(problem["message"]) for problem in ship.api("problems")["problems"] if "progress" in problem["message"]]
 
         wait_until("the stall is a problem", stalls, 60)
         message = stalls()[0]
@@ -170,8 +166,8 @@ def short() -> Figures:
         ship.link.set(Shape(mtu=1100))
         try:
             with ship.owning_new_ports():
-                report = ship.tool("doctor", "--json")
-        except subprocess.CalledProcessError as error:
+                report = ship.hivemind("doctor", "--json")
+        except CommandError as error:
             report = error.stdout
         yield "doctor names an MTU of 1100", '"mtu"' in report
 
@@ -193,24 +189,5 @@ ROWS: dict[str, Callable[[], Figures]] = {
 }
 
 
-def figures_of(row: str) -> Figures:
-    """An error ends only its own row."""
-    try:
-        yield from ROWS[row]()
-    except (OSError, AssertionError, subprocess.SubprocessError) as error:
-        yield f"{row}: {getattr(error, 'stderr', None) or error}", False
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=ROWS, nargs="+", default=list(ROWS))
-    status = 0
-    for row in parser.parse_args().only:
-        for line, holds in figures_of(row):
-            print("ok    " if holds else "FAILED", line, flush=True)
-            status |= not holds
-    return status
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(report_rows(__doc__, ROWS))

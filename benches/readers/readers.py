@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Awaitable
 from pathlib import Path
 
-from voters import CONSUL_PORT, CONSUL_ROLES, Voter, cluster, is_healthy, wait_until
+from harness.consul import HivemindAgent, HivemindCluster
 
 MAX_MEGABYTES = 200
 TIME_LIMIT = 300
@@ -20,7 +20,6 @@ TREE_BYTES = 3_000_000
 # Each beginning of these names is another prefix with the same keys.
 LIST = "l" * 200
 TREE = "t" * 200
-NATIVE_PORT = 9000
 WATCHER_LOADS = ["watchers", "different-watchers", "slow-watchers"]
 LOADS = ["lists", "different-lists", "slow-lists", "values", "slow-values", "streams", *WATCHER_LOADS]
 
@@ -44,22 +43,22 @@ async def get(port: int, path: str, size: int, pause: float = 0, headers: str = 
         writer.close()
 
 
-def read(load: str, node: Voter, number: int, index: int) -> Awaitable[str]:
-    port = NATIVE_PORT + node.number
+def read(load: str, node: HivemindAgent, number: int, index: int) -> Awaitable[str]:
+    port = node.ports.http
     cut = number % len(LIST) if load.startswith("different") else 0
     pause = 0.1 if load.startswith("slow") else 0
     if load.endswith("watchers"):
-        return get(CONSUL_PORT + node.number, f"/v1/kv/{TREE[cut:]}?recurse&index={index}", TREE_BYTES, pause)
+        return get(node.port, f"/v1/kv/{TREE[cut:]}?recurse&index={index}", TREE_BYTES, pause)
     if load.endswith("values"):
         return get(port, f"/api/v1/kv/{TREE}/{number % 6}", TREE_BYTES // 6)
     headers = "Accept: text/event-stream\r\n" if load == "streams" else ""
     return get(port, f"/api/v1/kv?prefix={LIST[cut:]}", LIST_BYTES, pause, headers)
 
 
-async def run(load: str, node: Voter, writer: Voter, share: float) -> tuple[Counter[str], list[float]]:
+async def run(load: str, node: HivemindAgent, writer: HivemindAgent, share: float) -> tuple[Counter[str], list[float]]:
     """Returns the outcomes of all reads, and the times of the small reads beside them."""
     are_watchers = load.endswith("watchers")
-    index = node.get("kv?prefix=small")["revision"] + 1
+    index = node.api("kv?prefix=small")["revision"] + 1
     count = int((300 if are_watchers else 1_000) * share)
     reads = asyncio.gather(*(read(load, node, number, index) for number in range(count)))
     if are_watchers:
@@ -70,25 +69,21 @@ async def run(load: str, node: Voter, writer: Voter, share: float) -> tuple[Coun
     while not times or not reads.done():
         for path in ("/api/v1/kv/small", "/api/v1/kv?prefix=small"):
             start = time.monotonic()
-            outcomes[await get(NATIVE_PORT + node.number, path, 1)] += 1
+            outcomes[await get(node.ports.http, path, 1)] += 1
             times.append(time.monotonic() - start)
         await asyncio.sleep(0.05)
     outcomes.update(await reads)
     return outcomes, times
 
 
-def peak_megabytes(node: Voter) -> int:
-    return int(re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{node.process.pid}/status").read_text())[0]) * 1024 // 1_000_000
-
-
-def measure(load: str, place: str, node: Voter, nodes: list[Voter], share: float) -> bool:
+def measure(load: str, place: str, node: HivemindAgent, nodes: list[HivemindAgent], share: float) -> bool:
     for one in nodes:
         # This resets the peak.
-        Path(f"/proc/{one.process.pid}/clear_refs").write_text("5")
+        Path(f"/proc/{one.program.process.pid}/clear_refs").write_text("5")
     start = time.monotonic()
     outcomes, times = asyncio.run(asyncio.wait_for(run(load, node, nodes[0], share), TIME_LIMIT))
     del outcomes["ok"]
-    peaks = [peak_megabytes(one) for one in nodes]
+    peaks = [int(one.program.megabytes("VmHWM")) for one in nodes]
     print(
         f"{load} on a {place}: {time.monotonic() - start:.1f} s; failures: {dict(outcomes) or 'none'};",
         f"peak of a voter {max(peaks[:-1])} MB, of the host {peaks[-1]} MB;",
@@ -106,24 +101,17 @@ def main() -> int:
     arguments = parser.parse_args()
     _, max_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
-    with cluster(has_consul_api=True) as voters:
-        host = Voter(voters[0].folder.parent)
-        host.create("join", re.findall(r"hm1-\S+", voters[0].tool("token", "create", *CONSUL_ROLES))[0], *host.consul_options())
-        host.start()
-        try:
-            wait_until("the host runs", lambda: host.request("GET", "/readyz") and is_healthy(voters))
-            voters[0].write("kv", [("small", "1")])
-            for first in (0, 500):
-                voters[0].write("kv", [(f"{LIST}/{number}", "x" * 600) for number in range(first, first + 500)])
-            for number in range(6):
-                voters[0].write("kv", [(f"{TREE}/{number}", "x" * (TREE_BYTES // 6))])
-            results = [
-                measure(load, place, host if place == "host" else voters[0], [*voters, host], arguments.share)
-                for place in arguments.on
-                for load in arguments.loads
-            ]
-        finally:
-            host.kill()
+    with HivemindCluster() as cluster:
+        voter = cluster.nodes[0]
+        places = {"voter": voter, "host": cluster.add()}
+        voter.write("kv", [("small", "1")])
+        for first in (0, 500):
+            voter.write("kv", [(f"{LIST}/{number}", "x" * 600) for number in range(first, first + 500)])
+        for number in range(6):
+            voter.write("kv", [(f"{TREE}/{number}", "x" * (TREE_BYTES // 6))])
+        results = [
+            measure(load, place, places[place], cluster.nodes, arguments.share) for place in arguments.on for load in arguments.loads
+        ]
     return 0 if all(results) else 1
 
 

@@ -1,21 +1,21 @@
-"""Measures what damage, an absence and background work cost. The exit status is 1 if a figure is beyond its limit."""
+"""Measures what damage, an absence and background work cost. The exit status is 1 if a figure is beyond its limit.
 
-import argparse
+It takes about 10 minutes, 7 GB in the folder for temporary files, and 3 GB of memory.
+"""
+
 import contextlib
 import hashlib
 import os
 import random
-import subprocess
 import sys
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from voters import Voter, Writer, cluster, is_damaged, is_healthy, wait_until
+from harness import Cluster, CommandError, Node, run, three_voters, wait_until
+from harness.report import Figure, Figures, report_rows
+from writer import Writer
 
-# A line of the report, and whether its figure is within the limit.
-Figures = Iterator[tuple[str, bool]]
 MB = 1_000_000
 BATCH = 1_000
 
@@ -24,7 +24,7 @@ def value(number: int, size: int) -> str:
     return hashlib.shake_128(str(number).encode()).hexdigest(size // 2)
 
 
-def fill(voter: Voter, stream: str, numbers: range, size: int, keys: int = sys.maxsize) -> None:
+def fill(voter: Node, stream: str, numbers: range, size: int, keys: int = sys.maxsize) -> None:
     """Writes a record for each number. Their subjects are in no order."""
     count = min(BATCH, 250_000 // size)
 
@@ -36,7 +36,7 @@ def fill(voter: Voter, stream: str, numbers: range, size: int, keys: int = sys.m
         list(pool.map(write, numbers[::count]))
 
 
-def create(voter: Voter, stream: str, is_table: bool) -> None:
+def create(voter: Node, stream: str, is_table: bool) -> None:
     voter.request("PUT", f"/api/v1/streams/{stream}", {"table": is_table})
 
 
@@ -46,70 +46,78 @@ def flip(path: Path) -> None:
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 1 << random.randrange(8)]), offset)
 
 
-def nightly_backup(voter: Voter) -> None:
+def nightly_backup(voter: Node) -> None:
     """Stands for the daily check, which finds the damage too."""
-    with contextlib.suppress(subprocess.CalledProcessError):
-        voter.tool("backup", "--force", str(voter.folder / "backup"))
+    with contextlib.suppress(CommandError):
+        voter.hivemind("backup", "--force", voter.folder / "backup", timeout=600)
     for path in voter.folder.glob("backup*"):
         path.unlink()
 
 
-def values_of(voter: Voter, stream: str) -> set[str]:
-    found: set[str] = set()
-    page = voter.get(f"streams/{stream}/records?limit=1000&from=start")
-    while page["records"]:
-        found.update(record["text"] for record in page["records"])
-        page = voter.get(f"streams/{stream}/records?limit=1000&from={page['next']}")
-    return found
+def files(voter: Node) -> list[Path]:
+    return [path for path in (voter.data / "records").iterdir() if path.suffix != ".tmp"]
+
+
+def is_damaged(path: Path) -> bool:
+    """The name of a file of records begins with its hash."""
+    try:
+        return not path.name.startswith(hashlib.sha256(path.read_bytes()).hexdigest())
+    except FileNotFoundError:
+        return False
 
 
 def bits() -> Figures:
     records = 150_000
-    with cluster() as voters:
+    with three_voters() as cluster:
+        voters = cluster.voters
         create(voters[0], "log", False)
         for stream in ("kv", "log"):
             fill(voters[0], stream, range(records), 256)
         time.sleep(3)
         with Writer(voters[0]) as writer:
-            paths = [random.choice(voters[number % 3].files()) for number in range(100)]
+            paths = [random.choice(files(voters[number % 3])) for number in range(100)]
             for path in paths:
                 flip(path)
             nightly_backup(voters[0])
-            seconds = wait_until("all files are whole", lambda: not any(map(is_damaged, set(paths))) and is_healthy(voters))
+            seconds = wait_until("all files are whole", lambda: not any(map(is_damaged, set(paths))) and cluster.is_healthy())
         expected = {value(number, 256) for number in range(records)}
-        is_whole = all(values_of(voter, stream) >= expected for voter in voters for stream in ("kv", "log"))
+        is_whole = all(set(voter.texts(stream)) >= expected for voter in voters for stream in ("kv", "log"))
         yield f"100 bits in {len(set(paths))} files: whole after {seconds:.1f} s; the longest write took {writer.longest:.2f} s", is_whole
 
 
 def large() -> Figures:
-    with cluster(has_own_disk=True) as voters:
-        first, _, last = voters
+    with Cluster() as cluster:
+        first, second, last = (Node(cluster, name) for name in ("v1", "v2", "v3"))
+        last.data.mkdir()
+        run("mount", "-t", "tmpfs", "-o", "size=8g,mode=700", "disk", last.data)
+        cluster.callback(run, "umount", last.data)
+        cluster.bootstrap([first, second, last])
         create(first, "log", False)
         fill(first, "kv", range(500_000), 1_000)
         fill(first, "log", range(375_000), 4_000, keys=100)
         time.sleep(3)
-        wait_until("all have caught up", lambda: is_healthy(voters))
-        size = sum(path.stat().st_size for path in last.files()) // MB
+        wait_until("all have caught up", lambda: cluster.is_healthy())
+        size = sum(path.stat().st_size for path in files(last)) // MB
         with Writer(first) as writer:
             before = last.metric("transport_bytes_total", "received")
-            path = max(last.files(), key=lambda path: path.stat().st_size)
+            path = max(files(last), key=lambda path: path.stat().st_size)
             flip(path)
             nightly_backup(last)
-            wait_until("the file is whole", lambda: not is_damaged(path) and is_healthy(voters))
+            wait_until("the file is whole", lambda: not is_damaged(path) and cluster.is_healthy())
             received = (last.metric("transport_bytes_total", "received") - before) / MB
         yield f"one bit in {size} MB: {received:.2f} MB received, with the writes; the longest took {writer.longest:.2f} s", received <= 64
 
         last.kill()
         disk = os.statvfs(last.data)
-        subprocess.run(["mount", "-o", f"remount,size={(disk.f_blocks - disk.f_bfree) * disk.f_frsize + 500 * MB}", last.data], check=True)
+        run("mount", "-o", f"remount,size={(disk.f_blocks - disk.f_bfree) * disk.f_frsize + 500 * MB}", last.data)
         wait_until("the others write", lambda: first.request("PUT", "/api/v1/kv/alone", 1))
         fill(first, "kv", range(450_000, 550_000), 1_000)
         fill(first, "log", range(25_000), 4_000, keys=100)
-        first.tool("kv", "delete", "--prefix", "k0")
+        first.hivemind("kv", "delete", "--prefix", "k0")
         revision = first.metric("region_revision")
         with Writer(first):
             last.start()
-            seconds = wait_until("it has caught up", lambda: last.metric("region_revision") >= revision and is_healthy(voters))
+            seconds = wait_until("it has caught up", lambda: last.metric("region_revision") >= revision and cluster.is_healthy())
         received = last.metric("transport_bytes_total", "received") / MB
         yield f"a voter that missed 200 MB, with 500 MB free: {received:.0f} MB received in {seconds:.1f} s", received <= 400
 
@@ -117,28 +125,28 @@ def large() -> Figures:
 def history() -> Figures:
     """Both clusters get the same writes in turns, so other load affects both alike."""
 
-    def put_batch(voter: Voter) -> None:
+    def put_batch(voter: Node) -> None:
         voter.write("kv", [(f"bench/{key}", "x" * 256) for key in random.sample(range(10_000), BATCH)])
 
-    def put_each(voter: Voter) -> None:
+    def put_each(voter: Node) -> None:
         with ThreadPoolExecutor(16) as pool:
             list(pool.map(lambda key: voter.request("PUT", f"/api/v1/kv/bench/{key}", "x" * 254), random.sample(range(10_000), BATCH)))
 
-    with cluster() as young, cluster() as full:
-        for voters in [young] * 20 + [full] * 300:
-            put_batch(voters[0])
+    with three_voters() as young, three_voters() as full:
+        for cluster in [young] * 20 + [full] * 300:
+            put_batch(cluster.founder)
         for what, put, rounds in (("in batches", put_batch, 50), ("one by one", put_each, 15)):
             time.sleep(2)
-            before = [sum(voter.processor_seconds() for voter in voters) for voters in (young, full)]
-            for voters in [young, full] * rounds:
-                put(voters[0])
-            after = [sum(voter.processor_seconds() for voter in voters) for voters in (young, full)]
+            before = [sum(voter.program.processor_seconds() for voter in cluster.voters) for cluster in (young, full)]
+            for cluster in [young, full] * rounds:
+                put(cluster.founder)
+            after = [sum(voter.program.processor_seconds() for voter in cluster.voters) for cluster in (young, full)]
             of_young, of_full = ((end - start) / rounds / BATCH * 1e6 for start, end in zip(before, after, strict=True))
             ratio = of_full / of_young
             yield f"CPU of a put {what}: {of_full:.0f} µs with a full history, {ratio:.2f} times a young table's", ratio <= 1.3
 
 
-def during(voters: list[Voter], what: str, stream: str, *command: str) -> tuple[str, bool]:
+def during(voters: list[Node], what: str, stream: str, *command: str) -> Figure:
     """Runs a command, and waits until the stream has stopped shrinking."""
 
     def has_settled() -> bool:
@@ -150,7 +158,7 @@ def during(voters: list[Voter], what: str, stream: str, *command: str) -> tuple[
     term = voters[0].metric("region_term")
     records = voters[0].metric("stream_records", stream)
     with Writer(voters[0]) as writer:
-        voters[0].tool(*command)
+        voters[0].hivemind(*command, timeout=600)
         wait_until("the table rests again", has_settled)
     elections = voters[0].metric("region_term") - term
     removed = records - voters[0].metric("stream_records", stream)
@@ -159,7 +167,8 @@ def during(voters: list[Voter], what: str, stream: str, *command: str) -> tuple[
 
 
 def background() -> Figures:
-    with cluster() as voters:
+    with three_voters() as cluster:
+        voters = cluster.voters
         create(voters[0], "versions", True)
         fill(voters[0], "versions", range(440_000), 256, keys=40_000)
         yield during(voters, "fewer versions of 40,000 keys", "versions", "stream", "set", "versions", "--versions", "2")
@@ -168,17 +177,5 @@ def background() -> Figures:
         yield during(voters, "deleting a million keys", "million", "kv", "delete", "--prefix", "k", "--table", "million")
 
 
-def main() -> int:
-    parts = {part.__name__: part for part in (bits, large, history, background)}
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=parts, nargs="+", default=list(parts))
-    status = 0
-    for name in parser.parse_args().only:
-        for line, holds in parts[name]():
-            print("ok    " if holds else "FAILED", line, flush=True)
-            status |= not holds
-    return status
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(report_rows(__doc__, {row.__name__: row for row in (bits, large, history, background)}))

@@ -1,6 +1,6 @@
 """Ephemeral hosts come and go, with reused names and addresses. Every second one is killed, and the others get SIGTERM.
 
-Exits with status 1 if DNS is wrong for too long, a host does not join, or a host or a problem is left at the end.
+Exits with status 1 if DNS is wrong for too long, a host does not join, or a host or a problem is left at the end. It takes about 11 minutes.
 """
 
 import argparse
@@ -9,13 +9,11 @@ import json
 import random
 import statistics
 import sys
-import tempfile
 import time
 from dataclasses import dataclass
-from pathlib import Path
 
-from fleet import Machine, Port, start_voters, write_shared_files
-from voters import Voter, wait_until
+from fleet import Machine, start_voters, write_shared_files
+from harness import Cluster, Node, Router, wait_until
 
 INTERVAL = 0.05
 # DNS is asked for the service of a machine for this many seconds after its end. Its name has a new owner by then.
@@ -39,24 +37,24 @@ class Life:
         if self.ended is not None:
             if now - self.ended < self.wrong_seconds + WATCH_SECONDS and self.machine.is_in_dns():
                 self.wrong_seconds = time.monotonic() - self.ended
-        elif self.machine.process.poll() is not None or (self.served is None and now - self.started > JOIN_SECONDS):
-            raise RuntimeError(f"{self.machine.name} has stopped, or does not join:\n{self.machine.log.read_text()}")
+        elif not self.machine.program.is_running() or (self.served is None and now - self.started > JOIN_SECONDS):
+            raise RuntimeError(f"{self.machine.name} has stopped, or does not join:\n{self.machine.program.log.read_text()}")
         elif self.served is None:
             self.served = now if self.machine.is_in_dns() else None
         elif now >= self.planned_end:
             self.ended = now
             if self.is_killed:
-                self.machine.kill()
+                self.machine.program.kill()
             else:
-                self.machine.process.terminate()
+                self.machine.program.process.terminate()
 
     def is_over(self) -> bool:
-        return self.ended is not None and self.machine.process.poll() is not None
+        return self.ended is not None and not self.machine.program.is_running()
 
 
-def churn(stack: contextlib.ExitStack, folder: Path, options: argparse.Namespace) -> list[Life]:
+def churn(cluster: Cluster, router: Router, options: argparse.Namespace) -> list[Life]:
     choices = random.Random(options.seed)
-    ports = [Port(stack, folder, number) for number in range(options.at_a_time)]
+    networks = [router.add_machine() for _ in range(options.at_a_time)]
     # With one spare name, an address gets another name in about half of the cases.
     names = [f"spot{number}" for number in range(options.at_a_time + 1)]
     lives: list[Life] = []
@@ -65,12 +63,11 @@ def churn(stack: contextlib.ExitStack, folder: Path, options: argparse.Namespace
         if time.monotonic() - start > 2 * options.seconds + JOIN_SECONDS:
             raise TimeoutError(f"only {sum(life.is_over() for life in lives)} hosts have come and gone")
         running = [life.machine for life in lives if not life.is_over()]
-        free_ports = [port for port in ports if all(machine.port is not port for machine in running)]
-        if free_ports and len(lives) < options.hosts:
+        free_networks = [network for network in networks if all(machine.network is not network for machine in running)]
+        if free_networks and len(lives) < options.hosts:
             number = len(lives) + 1
             name = choices.choice([name for name in names if all(machine.name != name for machine in running)])
-            machine = Machine(folder, number, name, free_ports[0])
-            stack.callback(machine.kill)
+            machine = Machine(cluster, number, name, free_networks[0])
             lives.append(Life(machine, number % 2 == 0, time.monotonic(), start + options.seconds * number / options.hosts))
         advance_all(lives)
     end = time.monotonic()
@@ -86,15 +83,15 @@ def advance_all(lives: list[Life]) -> None:
     time.sleep(INTERVAL)
 
 
-def leftovers(voters: list[Voter]) -> list[str]:
+def leftovers(voters: list[Node]) -> list[str]:
     """The problems, and the lists that still have an ephemeral host."""
     found = []
     for voter in voters:
         paths = ("members", "failed", "services?down=true", "prometheus/members", "prometheus/services")
-        lists = {path: json.dumps(voter.get(path)) for path in paths}
-        lists["members --all"] = voter.tool("members", "--all")
-        found += [f"{voter.folder.name}: {name}: {text}" for name, text in lists.items() if "spot" in text]
-        found += [f"{voter.folder.name}: {problem}" for problem in voter.get("problems")["problems"]]
+        lists = {path: json.dumps(voter.api(path)) for path in paths}
+        lists["members --all"] = voter.hivemind("members", "--all")
+        found += [f"{voter.name}: {name}: {text}" for name, text in lists.items() if "spot" in text]
+        found += [f"{voter.name}: {problem}" for problem in voter.api("problems")["problems"]]
     return found
 
 
@@ -113,12 +110,13 @@ def main() -> None:
     options = parser.parse_args()
     if options.hosts < 2 or not 1 <= options.at_a_time <= 250:
         parser.error("choose at least 2 hosts, and 1 to 250 at a time")
-    with contextlib.ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        voters = start_voters(stack, folder)
+    with Cluster() as cluster:
+        router = Router("10.0.0")
+        start_voters(cluster, router)
+        voters = cluster.voters
         terms = ["--forget-after", f"{options.forget_after}s", "--uses", str(options.at_a_time + 1), "--ttl", "90d"]
-        write_shared_files(folder, voters[0].tool("token", "create", "--ephemeral", *terms))
-        lives = churn(stack, folder, options)
+        write_shared_files(cluster.folder, voters[0].hivemind("token", "create", "--ephemeral", *terms))
+        lives = churn(cluster, router, options)
         report("from the start until DNS answers", [life.served - life.started for life in lives if life.served is not None])
         report("DNS was wrong after SIGKILL", [life.wrong_seconds for life in lives if life.is_killed])
         report("DNS was wrong after SIGTERM", [life.wrong_seconds for life in lives if not life.is_killed])

@@ -1,4 +1,4 @@
-"""What only the Python package has."""
+"""What only the Python package has. `./test full` runs this folder with the Python of the system, and with the newest one."""
 
 import multiprocessing
 import threading
@@ -6,25 +6,37 @@ import threading
 import pytest
 from hivemind_client import Client, Denied, NotFound, Unreachable
 
-from clusters import free_port, run, until
+from harness import free_port, three_voters, until
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with three_voters() as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def endpoints(cluster):
+    return [f"http://127.0.0.1:{voter.ports.http}" for voter in cluster.voters]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-def test_python_reads_a_credential_that_windows_has_saved(site, tmp_path, encoding):
-    (tmp_path / "credential").write_bytes(f"{site.credential} \r\n".encode(encoding))
-    with Client(str(site.nodes[0].folder / "data/hivemind.sock"), credential_file=tmp_path / "credential") as client:
+def test_python_reads_a_credential_that_windows_has_saved(cluster, tmp_path, encoding):
+    credential = cluster.founder.hivemind("credential", "create", encoding, "--grant", "write global/*")
+    (tmp_path / "credential").write_bytes(f"{credential} \r\n".encode(encoding))
+    with Client(str(cluster.founder.socket), credential_file=tmp_path / "credential") as client:
         client.put("saved", "1")
-        assert client.get("saved").author == "stories"
+        assert client.get("saved").author == encoding
 
 
-def test_python_reports_wrong_settings_and_does_not_wait(site):
-    for endpoints, credential in [([], None), ("eu1:6553", None), ("http://192.0.2.1:6553", "secret"), (site.endpoints, "\n")]:
+def test_python_reports_wrong_settings_and_does_not_wait(endpoints):
+    for given, credential in [([], None), ("eu1:6553", None), ("http://192.0.2.1:6553", "secret"), (endpoints, "\n")]:
         with pytest.raises(ValueError):
-            Client(endpoints, credential=credential)
+            Client(given, credential=credential)
     for error, client in [
         (Unreachable, Client(f"http://127.0.0.1:{free_port()}")),
-        (Denied, Client(site.endpoints, credential="wrong")),
-        (NotFound, Client(site.endpoints, region="misspelt")),
+        (Denied, Client(endpoints, credential="wrong")),
+        (NotFound, Client(endpoints, region="misspelt")),
     ]:
         with client:
             for call in [
@@ -36,23 +48,22 @@ def test_python_reports_wrong_settings_and_does_not_wait(site):
                     call("a")
 
 
-def test_a_python_watcher_gets_the_differences_after_a_gap(site):
-    site.tool("stream", "create", "short", "--table", "--max-records", "1", "--versions", "0")
-    with Client(site.endpoints, table="short") as client:
+def test_a_python_watcher_gets_the_differences_after_a_gap(cluster, endpoints):
+    cluster.founder.hivemind("stream", "create", "short", "--table", "--max-records", "1", "--versions", "0")
+    with Client(endpoints, table="short") as client:
         client.transaction().put("gone", "").put("same", "").commit()
         watch = client.watch()
         assert [next(watch).subject, next(watch).subject] == ["gone", "same"]
         client.delete("gone")
-        history = f"{site.endpoints[0]}/api/v1/streams/short/records"
-        until(lambda: client.put("new", "1") and "gone" not in run("curl", "-sf", history))
+        until(lambda: client.put("new", "1") and "gone" not in cluster.founder.request("GET", "/api/v1/streams/short/records"))
         assert [(record.subject, record.deleted, record.follows_gap) for record in [next(watch), next(watch)]] == [
             ("gone", True, True),
             ("new", False, False),
         ]
 
 
-def test_forked_processes_get_their_own_answers(site):
-    with Client(site.endpoints) as client:
+def test_forked_processes_get_their_own_answers(endpoints):
+    with Client(endpoints) as client:
 
         def read(key):
             assert all(client.get(key).value == key.encode() for _ in range(60))
@@ -68,12 +79,12 @@ def test_forked_processes_get_their_own_answers(site):
         assert [child.exitcode for child in children] == [0, 0]
 
 
-def test_a_record_is_not_done_if_its_work_has_not_run(site):
+def test_a_record_is_not_done_if_its_work_has_not_run(cluster, endpoints):
     def generator(record):
         yield record
 
-    site.tool("stream", "create", "lazy")
-    with Client(site.endpoints) as client:
+    cluster.founder.hivemind("stream", "create", "lazy")
+    with Client(endpoints) as client:
         client.append("lazy", "a", "1")
         with pytest.raises(TypeError):
             client.consume("lazy", "all", generator)
@@ -85,9 +96,9 @@ def test_a_record_is_not_done_if_its_work_has_not_run(site):
             client.consume("lazy", "all", stop)
 
 
-def test_a_busy_table_with_a_short_history_can_be_listed(site):
-    site.tool("stream", "create", "busy", "--table", "--max-records", "1", "--versions", "0")
-    with Client(site.endpoints, table="busy") as client:
+def test_a_busy_table_with_a_short_history_can_be_listed(cluster, endpoints):
+    cluster.founder.hivemind("stream", "create", "busy", "--table", "--max-records", "1", "--versions", "0")
+    with Client(endpoints, table="busy") as client:
         keys = [f"k/{number:04}" for number in range(1024)]
         for start in range(0, len(keys), 64):
             transaction = client.transaction()

@@ -12,9 +12,8 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
+from harness import lookup, run, until
 from systems import DNS_NODE, DNS_PORT, PEER_PORT, VOTERS, Consul, Hivemind, HivemindInSite, Serf, System, name
-
-from clusters import run, until
 
 Samples = dict[str, list[float]]
 SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "site": HivemindInSite, "Serf": Serf, "Consul": Consul}
@@ -27,15 +26,6 @@ SIMULATED = {
     "event known to all, s": "event_applied",
     "crash to gone from DNS, s": "removed_from_dns",
 }
-
-
-def processor_seconds(pid: int) -> float:
-    """Reads the CPU clock of a process, which is more exact than /proc. This is the id that clock_getcpuclockid returns on Linux."""
-    return time.clock_gettime(~pid << 3 | 2)
-
-
-def megabytes(pid: int, field: str) -> float:
-    return int(Path(f"/proc/{pid}/smaps_rollup").read_text().split(f"\n{field}:")[1].split()[0]) * 1024 / 1e6
 
 
 def idle_seconds() -> float:
@@ -63,23 +53,19 @@ def bytes_of_servers(system: System, seconds: int) -> int:
 
 
 def resolves(system: System, node: int) -> bool:
-    question = b"".join(bytes([len(label)]) + label.encode() for label in f"{name(node)}.{system.zone}.".split("."))
-    with socket.socket(type=socket.SOCK_DGRAM) as client:
-        client.settimeout(10)
-        client.sendto(bytes.fromhex("000100000001000000000000") + question + b"\0\1\0\1", ("127.0.0.1", DNS_PORT))
-        return client.recv(512)[6:8] != b"\0\0"
+    return bool(lookup(DNS_PORT, f"{name(node)}.{system.zone}").answers)
 
 
 def measure_idle(system: System, seconds: int) -> Samples:
-    hosts = [process.pid for node, process in system.processes.items() if node > DNS_NODE]
-    used, sent = [processor_seconds(pid) for pid in hosts], sent_bytes()
+    hosts = [program for node, program in system.programs.items() if node > DNS_NODE]
+    used, sent = [host.processor_seconds() for host in hosts], sent_bytes()
     of_servers = bytes_of_servers(system, seconds)
     of_all = sent_bytes() - sent
     return {
-        "idle host: CPU, % of a core": [(processor_seconds(pid) - old) * 100 / seconds for pid, old in zip(hosts, used, strict=True)],
-        "idle host: resident memory, MB": [megabytes(pid, "Rss") for pid in hosts],
-        "idle host: proportional memory, MB": [megabytes(pid, "Pss") for pid in hosts],
-        BYTES: [of_all / seconds / len(system.processes)],
+        "idle host: CPU, % of a core": [(host.processor_seconds() - old) * 100 / seconds for host, old in zip(hosts, used, strict=True)],
+        "idle host: resident memory, MB": [host.megabytes("Rss", "smaps_rollup") for host in hosts],
+        "idle host: proportional memory, MB": [host.megabytes("Pss", "smaps_rollup") for host in hosts],
+        BYTES: [of_all / seconds / len(system.programs)],
         "idle: IP bytes a second, mean of the plain hosts": [(of_all - of_servers) / seconds / len(hosts)],
     }
 
@@ -93,7 +79,7 @@ def measure_change(system: System, change: str, node: int, size: int) -> dict[st
     if change == "join":
         system.start(node, command)
     elif change == "crash":
-        system.processes[node].kill()
+        system.programs[node].kill()
     else:
         system.send_event(node)
     while (waiting or is_in_dns) and time.monotonic() < start + TIMEOUT:
@@ -114,7 +100,7 @@ def add_node(system: System, node: int) -> None:
     system.start(node, system.command(node))
     system.wait(1 if node < VOTERS else 0.3)  # Three voters of hivemind enroll 180 hosts a minute from one address.
     system.wait(5, lambda: idle_seconds() > idle + 0.3)  # Consul does not recover if its joins overload the machine.
-    ended = [name(node) for node, process in system.processes.items() if process.poll() is not None]
+    ended = [name(node) for node, program in system.programs.items() if not program.is_running()]
     assert not ended, f"{ended} have ended; try fewer --nodes"
 
 

@@ -1,24 +1,19 @@
-"""Measures sites and ships. The exit status is 1 if a figure is beyond its limit."""
+"""Measures sites and ships. The exit status is 1 if a figure is beyond its limit. It needs nft, nginx and /dev/net/tun."""
 
 import argparse
-import contextlib
 import random
-import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from cluster import REGION, Cluster, Host, Site, addresses, in_parallel
-from shop import WebServer, add_proxy
-from voters import wait_until
+from harness import wait_until
+from harness.report import Figure, Figures, caught, report
+from shop import WebServer, add_proxy, answering_site
+from topology import REGION, Company, Host, Site, addresses, in_parallel
 
-# A line of the report, and whether its figure is within the limit.
-Figure = tuple[str, bool]
-Figures = Iterator[Figure]
 Options = argparse.Namespace
 WEB = "web.service.hive"
 REQUESTS = 200
@@ -29,11 +24,11 @@ def within_five_seconds(what: str, seconds: float, options: Options) -> Figure:
     return f"{what}: {seconds:.1f} s", seconds <= 5 or options.short
 
 
-def idle(cluster: Cluster, options: Options) -> Figures:
+def idle(cluster: Company, options: Options) -> Figures:
     """Counts IP packets, also the lost ones."""
 
     def carried(ship: Site) -> int:
-        return ship.router.link.up.sent_bytes + ship.router.link.down.sent_bytes
+        return ship.link.up.sent_bytes + ship.link.down.sent_bytes
 
     # The connections of the setup end first.
     time.sleep(45)
@@ -44,19 +39,19 @@ def idle(cluster: Cluster, options: Options) -> Figures:
         yield f"an idle host of {ship.name}, both directions: {daily:.2f} MB a day", daily <= 5
 
 
-def private_addresses(cluster: Cluster, _: Options) -> Figures:
+def private_addresses(cluster: Company, _: Options) -> Figures:
     aurora, borealis = cluster.ships
     assert addresses(aurora.hosts) == addresses(borealis.hosts)
     wrong = [
         f"{host.name} in {site.name}"
         for host in aurora.hosts + borealis.hosts
         for site in cluster.sites
-        if site.dns.resolve(f"{host.name}.node.hive") != ({host.address} if host in site.hosts else set())
+        if site.dns.addresses_of(f"{host.name}.node.hive") != ({host.address} if host in site.hosts else set())
     ]
     yield f"wrong answers for two ships with the same private addresses: {', '.join(wrong) or 'none'}", not wrong
 
 
-def near(cluster: Cluster, options: Options) -> Figures:
+def near(cluster: Company, options: Options) -> Figures:
     proxy = cluster.oslo.dns
     local = cluster.oslo.hosts[1:-1][-2:]
     remote = cluster.bergen.hosts[1:-1][-2:]
@@ -64,11 +59,11 @@ def near(cluster: Cluster, options: Options) -> Figures:
         WebServer(host)
 
     def is_served_by(hosts: list[Host]) -> bool:
-        return proxy.resolve("shop.near.hive") == addresses(hosts) and proxy.request(80, "/") == hosts[0].site
+        return proxy.addresses_of("shop.near.hive") == addresses(hosts) and answering_site(proxy) == hosts[0].site
 
     for failure, crashing in (("instances", []), ("hosts", local)):
         servers = [WebServer(host) for host in local]
-        wait_until("all instances are healthy", lambda: proxy.resolve("shop.service.hive") == addresses(local + remote))
+        wait_until("all instances are healthy", lambda: proxy.addresses_of("shop.service.hive") == addresses(local + remote))
         wait_until("nginx has the local instances", lambda: all(is_served_by(local) for _ in range(10)))
         if not crashing:
             left = sum(not is_served_by(local) for _ in range(REQUESTS))
@@ -81,16 +76,16 @@ def near(cluster: Cluster, options: Options) -> Figures:
         in_parallel(Host.start, crashing)
 
 
-def crash_in(site: Site, cluster: Cluster, options: Options) -> Figures:
+def crash_in(site: Site, cluster: Company, options: Options) -> Figures:
     victim = site.hosts[-2]
     local = addresses(site.hosts)
 
     def crash(when: str) -> Figure:
-        wait_until(f"the DNS of {site.name} has exactly its own hosts", lambda: site.dns.resolve(WEB) == local)
+        wait_until(f"the DNS of {site.name} has exactly its own hosts", lambda: site.dns.addresses_of(WEB) == local)
         victim.kill()
-        seconds = wait_until(f"{victim.name} has left DNS", lambda: site.dns.resolve(WEB) == local - {victim.address})
+        seconds = wait_until(f"{victim.name} has left DNS", lambda: site.dns.addresses_of(WEB) == local - {victim.address})
         victim.start()
-        wait_until(f"{victim.name} is back in DNS", lambda: site.dns.resolve(WEB) == local)
+        wait_until(f"{victim.name} is back in DNS", lambda: site.dns.addresses_of(WEB) == local)
         return within_five_seconds(f"a crash in {site.name} {when}, to gone from its DNS", seconds, options)
 
     with site.cut_off():
@@ -105,7 +100,7 @@ def crash_in(site: Site, cluster: Cluster, options: Options) -> Figures:
     yield watch_return(site, cluster, options)
 
 
-def watch_return(site: Site, cluster: Cluster, options: Options) -> Figure:
+def watch_return(site: Site, cluster: Company, options: Options) -> Figure:
     def wait_for_return() -> float:
         seconds = wait_until(f"{site.name} is back", lambda: cluster.is_connected(site))
         time.sleep(2 if options.short else 10)
@@ -115,65 +110,59 @@ def watch_return(site: Site, cluster: Cluster, options: Options) -> Figure:
     with ThreadPoolExecutor() as pool:
         returned = pool.submit(wait_for_return)
         while not returned.done():
-            missing.append(addresses(site.hosts) - site.dns.resolve(WEB))
+            missing.append(addresses(site.hosts) - site.dns.addresses_of(WEB))
             time.sleep(0.01)
     wrong = sum(map(bool, missing))
     what = f"answers without a healthy local host while {site.name} returns, which takes {returned.result():.0f} s"
     return " ".join([f"{what}: {wrong} of {len(missing)}", *sorted(set().union(*missing))]), wrong == 0
 
 
-def cut_off(cluster: Cluster, options: Options) -> Figures:
-    for figures in in_parallel(lambda site: list(caught(crash_in(site, cluster, options))), [cluster.bergen, cluster.ships[0]]):
+def cut_off(cluster: Company, options: Options) -> Figures:
+    for figures in in_parallel(lambda site: list(caught(site.name, crash_in(site, cluster, options))), [cluster.bergen, cluster.ships[0]]):
         yield from figures
 
 
-def queue(cluster: Cluster, options: Options) -> Figures:
+def queue(cluster: Company, options: Options) -> Figures:
     ship = cluster.ships[1]
     host = ship.hosts[0]
     events = [str(number) for number in range(options.events)]
     batches = [events[start : start + BATCH] for start in range(0, len(events), BATCH)]
     with ship.cut_off():
         for number, batch in enumerate(batches):
-            host.api("host/queue/readings", {"records": [{"subject": host.name, "text": text} for text in batch]})
+            host.request("POST", "/api/v1/host/queue/readings", {"records": [{"subject": host.name, "text": text} for text in batch]})
             if number == len(batches) // 2:
                 host.kill()
                 host.start()
-        wait_until("a lock works aboard", lambda: ship.dns.tool("lock", "pump", "--region", ship.name, "--", "echo", "locked"))
+        wait_until("a lock works aboard", lambda: ship.dns.hivemind("lock", "pump", "--region", ship.name, "--", "echo", "locked"))
     start = time.monotonic()
 
     def arrived() -> list[str]:
-        texts = []
-        path = "streams/readings/records?limit=1000"
-        page = cluster.first.api(path)
-        while page["records"]:
-            texts += [record["text"] for record in page["records"]]
-            page = cluster.first.api(f"{path}&from={page['next']}")
-        return texts
+        return cluster.founder.texts("readings")
 
     # The host probably lacks the confirmation of these first events, and sends them again.
     wait_until("the first events have arrived", arrived)
     host.kill()
     host.start()
     # Repeated events would arrive before this one.
-    host.api("host/queue/readings", {"records": [{"subject": host.name, "text": "end"}]})
+    host.request("POST", "/api/v1/host/queue/readings", {"records": [{"subject": host.name, "text": "end"}]})
     wait_until("the last event has arrived", lambda: "end" in arrived())
     texts = arrived()[:-1]
     result = "all arrive once, in order" if texts == events else f"{len(texts)} arrive, {len(set(texts))} different ones"
     yield f"{len(events):,} events queued offline, with two `kill -9`: {result}, in {time.monotonic() - start:.0f} s", texts == events
 
 
-def write_to_all_groups(host: Host) -> bool:
-    host.tool("token", "create", *host.as_admin)
+def write_to_all_groups(cluster: Company, host: Host) -> bool:
+    host.hivemind("token", "create", *cluster.as_admin)
     for region in ("global", REGION):
-        host.tool("kv", "set", "--region", region, "probe", host.name)
+        host.hivemind("kv", "set", "--region", region, "probe", host.name)
     return True
 
 
-def outages(cluster: Cluster, options: Options) -> Figures:
+def outages(cluster: Company, options: Options) -> Figures:
     """Each one cuts a site off, or crashes a host that may vote. Many last long enough for its votes to move."""
     chance = random.Random(options.seed)
-    candidates = [host for host in cluster.hosts.values() if "--voter" in host.options]
-    cluster.first.insist("timing", *cluster.first.as_admin, "--release-after", "5s", "--replace-after", "5s")
+    candidates = [host for host in cluster.hosts.values() if host.is_voter]
+    cluster.change("timing", "--release-after", "5s", "--replace-after", "5s")
     for _ in range(options.outages):
         seconds = chance.uniform(2, 14)
         if chance.random() < 0.5:
@@ -185,18 +174,18 @@ def outages(cluster: Cluster, options: Options) -> Figures:
             time.sleep(seconds)
             victim.start()
         time.sleep(2)
-    cluster.first.insist("timing", *cluster.first.as_admin, "--release-after", "15s", "--replace-after", "30s")
+    cluster.change("timing", "--release-after", "15s", "--replace-after", "30s")
     seconds = wait_until("the votes are spread again", cluster.are_votes_spread, 400)
     yield f"after {options.outages} random outages, each group has a vote in each site again: {seconds:.0f} s", True
     for site in cluster.ashore:
         wait_until("the votes are spread", cluster.are_votes_spread)
         writer = next(other.hosts[0] for other in cluster.ashore if other is not site)
         with site.cut_off():
-            seconds = wait_until(f"all groups write without {site.name}", partial(write_to_all_groups, writer), 60)
+            seconds = wait_until(f"all groups write without {site.name}", partial(write_to_all_groups, cluster, writer), 60)
         yield f"the loss of {site.name}: the control plane and both regions have written after {seconds:.1f} s", True
 
 
-ROWS: dict[str, Callable[[Cluster, Options], Figures]] = {
+ROWS: dict[str, Callable[[Company, Options], Figures]] = {
     "addresses": private_addresses,
     "idle": idle,
     "near": near,
@@ -206,21 +195,12 @@ ROWS: dict[str, Callable[[Cluster, Options], Figures]] = {
 }
 
 
-def caught(figures: Figures) -> Figures:
-    try:
-        yield from figures
-    except subprocess.CalledProcessError as error:
-        yield f"{' '.join(error.cmd[2:4])}: {error.stderr}", False
-    except (OSError, subprocess.SubprocessError) as error:
-        yield str(error), False
-
-
-def all_figures(cluster: Cluster, options: Options) -> Figures:
+def all_figures(cluster: Company, options: Options) -> Figures:
     add_proxy(cluster.oslo.dns)
     cluster.start()
     for row in options.only:
         cluster.wait_until_connected()
-        yield from caught(ROWS[row](cluster, options))
+        yield from caught(row, ROWS[row](cluster, options))
 
 
 def parse_options() -> Options:
@@ -244,18 +224,10 @@ def parse_options() -> Options:
 
 def main() -> int:
     options = parse_options()
-    start = time.monotonic()
-    status = 0
-    with contextlib.ExitStack() as stack:
-        folder = Path(options.keep or stack.enter_context(tempfile.TemporaryDirectory())).resolve()
-        cluster = Cluster(folder, options.hosts, options.ship_hosts)
-        stack.callback(in_parallel, Host.kill, cluster.hosts.values())
-        for line, holds in caught(all_figures(cluster, options)):
-            print("ok    " if holds else "FAILED", f"{time.monotonic() - start:4.0f} s ", line, flush=True)
-            status |= not holds
+    with Company(options.keep and options.keep.resolve(), options.hosts, options.ship_hosts) as cluster:
+        status = report(all_figures(cluster, options))
         if status and not options.keep:
-            for log in sorted(folder.glob("*/log")):
-                print(log.parent.name, *log.read_text().splitlines()[-5:], sep="\n", file=sys.stderr)
+            cluster.print_logs()
     return status
 
 

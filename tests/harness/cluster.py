@@ -1,0 +1,58 @@
+"""Admits nodes to one cluster, with the commands of the guides."""
+
+import contextlib
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from .node import Node
+from .programs import Sandbox
+from .waiting import until
+
+
+class Cluster(Sandbox):
+    #: The node that has created the cluster.
+    founder: Node
+
+    def __init__(self, folder: Path | None = None) -> None:
+        super().__init__(folder)
+        self._credential = self.folder / "admin-credential"
+        #: With these options, the tool can change the cluster on a node that does not vote.
+        self.as_admin = ["--credential-file", str(self._credential)]
+        #: The nodes of `bootstrap`.
+        self.voters: list[Node] = []
+
+    def bootstrap(self, voters: Sequence[Node]) -> None:
+        """Creates the cluster on the first node, and waits until all of them vote."""
+        self.voters = list(voters)
+        self.founder = voters[0]
+        self._credential.touch(mode=0o600)
+        self._credential.write_text(self.founder.create().splitlines()[0])
+        self.founder.start()
+        until(lambda: self.founder.api("status").get("leader"))
+        for voter in voters[1:]:
+            voter.is_voter = True
+            self.admit(voter)
+        until(self.is_healthy, 180)
+
+    def token_for(self, node: Node) -> str:
+        # A busy machine can cost the cluster its leader for a moment.
+        return until(lambda: self.founder.hivemind("token", "create", *self.as_admin, *node.token_options()))
+
+    def admit(self, node: Node) -> None:
+        """Joins and starts a node, and waits until it is a member."""
+        node.create(self.token_for(node))
+        node.start()
+        until(lambda: node.api("status")["phase"] == "member")
+
+    def is_healthy(self) -> bool:
+        """Whether the control plane and the region `global` have a current copy for each of `voters`."""
+        groups = [group for group in self.founder.api("voters")["groups"] if group.get("region") in (None, "global")]
+        counts = [sum(copy["state"] == "current" for copy in group["copies"]) for group in groups]
+        return counts == [len(self.voters)] * 2
+
+
+@contextlib.contextmanager
+def three_voters() -> Iterator[Cluster]:
+    with Cluster() as cluster:
+        cluster.bootstrap([Node(cluster, name) for name in ("v1", "v2", "v3")])
+        yield cluster
