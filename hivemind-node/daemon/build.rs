@@ -1,4 +1,4 @@
-//! Finds the commit for `--version`.
+//! Finds the commit for `--version` of an optimized build.
 
 use std::path::Path;
 use std::process::Command;
@@ -26,6 +26,11 @@ fn commit_of_package() -> Option<String> {
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    // Otherwise each commit would rebuild the programs, and all tests that use them.
+    if std::env::var("PROFILE").as_deref() == Ok("debug") {
+        println!("cargo::rustc-env=HIVEMIND_COMMIT=debug build");
+        return;
+    }
     let commit = commit_of_package().or_else(commit_of_checkout);
     println!("cargo::rustc-env=HIVEMIND_COMMIT={}", commit.as_deref().and_then(|commit| commit.get(..8)).unwrap_or("unknown commit"));
 }
