@@ -2,6 +2,7 @@
 
 use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -351,7 +352,17 @@ impl NodeBuilder {
     ///
     /// # Errors
     /// [`NodeStartError`].
-    pub async fn start(mut self) -> Result<Node, NodeStartError> {
+    pub async fn start(self) -> Result<Node, NodeStartError> {
+        self.start_boxed().await
+    }
+
+    /// Each crate that awaits an `async fn` compiles its body again. Behind this function, only this crate compiles it.
+    #[inline(never)]
+    fn start_boxed(self) -> Pin<Box<dyn Future<Output = Result<Node, NodeStartError>> + Send>> {
+        Box::pin(self.open_and_start())
+    }
+
+    async fn open_and_start(mut self) -> Result<Node, NodeStartError> {
         let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
         let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
         self.groups.extend(Installation::into_groups(self.state_machines).map_err(NodeStartError::StateMachineName)?);
