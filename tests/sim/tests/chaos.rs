@@ -2,6 +2,7 @@
 //!
 //! For more seeds, use `benches/fresh-seeds`. A failure prints the command that replays it.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -10,30 +11,34 @@ use hivemind_sim::incidents::{Incident, IncidentCounts};
 use hivemind_sim::parallel_runs::run_all;
 use hivemind_sim::scenario::{RunResult, Scenario, SimRunOptions, run};
 
-/// Seeds of `chaos` that every build runs.
-const SEEDS: Range<u64> = 0..100;
+use crate::seeds::{seeds, share};
+
+/// Seeds of `chaos`.
+const SEEDS: u64 = 100;
+/// Those of them that have found a fault, and are not in the first third.
+const SEEDS_OF_FORMER_FAULTS: [u64; 2] = [83, 87];
 /// Seeds of `overload`. They cost more.
-const OVERLOAD_SEEDS: Range<u64> = 0..12;
+const OVERLOAD_SEEDS: u64 = 12;
 /// Seeds of `gray-failure`.
-const GRAY_FAILURE_SEEDS: Range<u64> = 0..16;
+const GRAY_FAILURE_SEEDS: u64 = 16;
 /// Seeds of `recovery`. Each runs twice.
-const RECOVERY_SEEDS: Range<u64> = 0..20;
+const RECOVERY_SEEDS: u64 = 20;
 /// Seeds of `region`.
-const REGION_SEEDS: Range<u64> = 0..30;
-const REGION_SEEDS_WITH_FAULTS: Range<u64> = 0..10;
+const REGION_SEEDS: u64 = 30;
+const REGION_SEEDS_WITH_FAULTS: u64 = 10;
 /// A new voter leaves the cluster before it has replaced a former one, and a third loses its log.
 const INTERRUPTED_REPLACEMENT_SEED: Range<u64> = 370..371;
 /// Seeds of `runs`.
-const RUNS_SEEDS: Range<u64> = 0..30;
+const RUNS_SEEDS: u64 = 30;
 /// Seeds of `old-disk`.
-const OLD_DISK_SEEDS: Range<u64> = 0..40;
+const OLD_DISK_SEEDS: u64 = 40;
 /// Seeds of `damaged-copy`.
-const DAMAGED_COPY_SEEDS: Range<u64> = 0..10;
+const DAMAGED_COPY_SEEDS: u64 = 10;
 /// Seeds of `damaged-files`.
-const DAMAGED_FILES_SEEDS: Range<u64> = 0..20;
+const DAMAGED_FILES_SEEDS: u64 = 20;
 /// Virtual duration of the chaos of each seed.
 const CHAOS_DURATION: Duration = Duration::from_secs(12);
-/// Smallest number of incidents over all default seeds. Chaos in which nothing happened proves nothing.
+/// Smallest number of incidents over all seeds. Chaos in which nothing happened proves nothing.
 const REQUIRED_INCIDENTS: [(Incident, u64); 22] = [
     (Incident::LeaderChange, 50),
     (Incident::Partition, 50),
@@ -86,13 +91,14 @@ fn run_seeds_with_faults(scenario: Scenario, seeds: Range<u64>) -> Vec<RunResult
 
 #[test]
 fn the_cluster_recovers_from_chaos_without_a_violation() {
-    let results = run_all(SEEDS.map(options));
+    let chosen: BTreeSet<u64> = seeds(SEEDS).chain(SEEDS_OF_FORMER_FAULTS).collect();
+    let results = run_all(chosen.into_iter().map(options));
     let mut sum = IncidentCounts::default();
     results.iter().for_each(|result| sum.merge(&result.incidents));
     let all: Vec<String> = sum.nonzero().map(|(incident, count)| format!("{count} {}", incident.title())).collect();
     eprintln!("{} seeds: {}", results.len(), all.join(", "));
     assert_clean(&results);
-    let rare: Vec<_> = REQUIRED_INCIDENTS.into_iter().filter(|(incident, min)| sum.of(*incident) < *min).collect();
+    let rare: Vec<_> = REQUIRED_INCIDENTS.into_iter().filter(|(incident, min)| sum.of(*incident) < share(*min)).collect();
     assert!(rare.is_empty(), "too few incidents: {rare:?} are not reached by {}", all.join(", "));
 }
 
@@ -105,43 +111,43 @@ fn the_same_seed_gives_the_same_run() {
 
 #[test]
 fn no_running_member_is_evicted_on_overloaded_cores() {
-    let results = run_seeds(Scenario::Overload, OVERLOAD_SEEDS);
+    let results = run_seeds(Scenario::Overload, seeds(OVERLOAD_SEEDS));
     assert_clean(&results);
 }
 
 #[test]
 fn the_cluster_continues_after_each_loss_of_the_majority() {
-    let mut results = run_seeds(Scenario::Recovery, RECOVERY_SEEDS);
+    let mut results = run_seeds(Scenario::Recovery, seeds(RECOVERY_SEEDS));
     // Slow disks and late packets cause more races with the new generation.
     let with_faults = |seed| SimRunOptions { nodes: 14, seed, duration: None, scenario: Scenario::Recovery, faults: FaultLevel::Chaos };
-    results.extend(run_all(RECOVERY_SEEDS.map(with_faults)));
+    results.extend(run_all(seeds(RECOVERY_SEEDS).map(with_faults)));
     assert_clean(&results);
     assert!(results.iter().all(|result| result.incidents.of(Incident::Recovery) == 3));
 }
 
 #[test]
 fn no_change_is_lost_if_a_voter_starts_from_an_old_disk_before_the_leader_crashes() {
-    let mut results = run_seeds(Scenario::OldDisk, OLD_DISK_SEEDS);
+    let mut results = run_seeds(Scenario::OldDisk, seeds(OLD_DISK_SEEDS));
     // Now an acknowledgment is often still on its way when the disk is restored.
-    results.extend(run_seeds_with_faults(Scenario::OldDisk, OLD_DISK_SEEDS));
+    results.extend(run_seeds_with_faults(Scenario::OldDisk, seeds(OLD_DISK_SEEDS)));
     assert_clean(&results);
-    assert!(results.iter().map(|result| result.incidents.of(Incident::RestoredDisk)).sum::<u64>() > OLD_DISK_SEEDS.end);
+    assert!(results.iter().map(|result| result.incidents.of(Incident::RestoredDisk)).sum::<u64>() > seeds(OLD_DISK_SEEDS).end);
 }
 
 #[test]
 fn a_short_pause_changes_nothing_and_a_long_one_ends_sessions_and_moves_votes() {
-    assert_clean(&run_seeds(Scenario::Pauses, 0..12));
+    assert_clean(&run_seeds(Scenario::Pauses, seeds(12)));
 }
 
 #[test]
 fn ephemeral_hosts_follow_each_other_and_inherit_no_runs() {
-    assert_clean(&run_seeds(Scenario::Ephemeral, 0..3));
-    assert_clean(&run_seeds_with_faults(Scenario::Ephemeral, 3..6));
+    assert_clean(&run_seeds(Scenario::Ephemeral, seeds(3)));
+    assert_clean(&run_seeds_with_faults(Scenario::Ephemeral, 3..3 + seeds(3).end));
 }
 
 #[test]
 fn a_region_continues_without_a_restart_when_its_logs_work_again() {
-    let results = run_seeds(Scenario::FailingLogs, 0..12);
+    let results = run_seeds(Scenario::FailingLogs, seeds(12));
     assert_clean(&results);
     assert!(results.iter().all(|result| result.incidents.of(Incident::ImpairedDisk) > 0 && result.incidents.of(Incident::Crash) == 0));
 }
@@ -149,14 +155,15 @@ fn a_region_continues_without_a_restart_when_its_logs_work_again() {
 #[test]
 fn a_voter_that_lost_one_log_gets_a_new_copy_and_no_change_is_lost() {
     let options = |seed, faults| SimRunOptions { nodes: 14, seed, duration: None, scenario: Scenario::DamagedCopy, faults };
-    let results = run_all(DAMAGED_COPY_SEEDS.flat_map(|seed| [FaultLevel::None, FaultLevel::Chaos].map(|faults| options(seed, faults))));
+    let results =
+        run_all(seeds(DAMAGED_COPY_SEEDS).flat_map(|seed| [FaultLevel::None, FaultLevel::Chaos].map(|faults| options(seed, faults))));
     assert_clean(&results);
-    assert!(results.iter().map(|result| result.incidents.of(Incident::LostDisk)).sum::<u64>() > 2 * DAMAGED_COPY_SEEDS.end);
+    assert!(results.iter().map(|result| result.incidents.of(Incident::LostDisk)).sum::<u64>() > 2 * seeds(DAMAGED_COPY_SEEDS).end);
 }
 
 #[test]
 fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
-    let results = run_seeds_with_faults(Scenario::DamagedFiles, DAMAGED_FILES_SEEDS);
+    let results = run_seeds_with_faults(Scenario::DamagedFiles, seeds(DAMAGED_FILES_SEEDS));
     assert_clean(&results);
     for incident in [Incident::DamagedFile, Incident::Stall, Incident::Shortcut, Incident::EarlyEntry, Incident::CatchUp, Incident::Salvage]
     {
@@ -166,7 +173,7 @@ fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
 
 #[test]
 fn large_writes_and_reads_cross_slow_links_once_and_small_requests_pass_them() {
-    assert_clean(&run_seeds(Scenario::SlowLinks, 0..12));
+    assert_clean(&run_seeds(Scenario::SlowLinks, seeds(12)));
     // A distant leader loses a heartbeat during the transfer.
     assert_clean(&run_seeds(Scenario::SlowLinks, 45_000_025..45_000_026));
 }
@@ -181,25 +188,26 @@ fn watchers_see_every_change_although_the_leader_crashes_50_times() {
 
 #[test]
 fn a_region_of_its_own_hosts_loses_nothing_and_leaves_no_reader_waiting() {
-    let mut results = run_seeds(Scenario::Region, REGION_SEEDS);
-    results.extend(run_seeds_with_faults(Scenario::Region, REGION_SEEDS_WITH_FAULTS));
+    let mut results = run_seeds(Scenario::Region, seeds(REGION_SEEDS));
+    results.extend(run_seeds_with_faults(Scenario::Region, seeds(REGION_SEEDS_WITH_FAULTS)));
     results.extend(run_seeds_with_faults(Scenario::Region, INTERRUPTED_REPLACEMENT_SEED));
     assert_clean(&results);
     let checked: u64 = results.iter().map(|result| result.checked_region_replies).sum();
-    assert!(checked > 100_000, "only {checked} answers were checked");
+    assert!(checked > share(100_000), "only {checked} answers were checked");
 }
 
 #[test]
 fn members_get_answers_while_one_voter_is_impaired() {
-    let results = run_seeds(Scenario::GrayFailure, GRAY_FAILURE_SEEDS);
+    let results = run_seeds(Scenario::GrayFailure, seeds(GRAY_FAILURE_SEEDS));
     assert_clean(&results);
     let checked: u64 = results.iter().map(|result| result.checked_requests).sum();
-    assert!(checked > 10_000, "only {checked} requests were checked");
+    assert!(checked > share(10_000), "only {checked} requests were checked");
 }
 
 #[test]
 fn each_command_starts_at_most_once_and_each_state_is_true_under_all_faults() {
-    let results = run_all(RUNS_SEEDS.map(|seed| SimRunOptions { nodes: 24, duration: None, scenario: Scenario::Runs, ..options(seed) }));
+    let results =
+        run_all(seeds(RUNS_SEEDS).map(|seed| SimRunOptions { nodes: 24, duration: None, scenario: Scenario::Runs, ..options(seed) }));
     assert_clean(&results);
     for state in ["done", "refused", "cancelled", "expired", "interrupted"] {
         assert!(results.iter().any(|result| result.run_targets.contains_key(state)), "no target was {state}");

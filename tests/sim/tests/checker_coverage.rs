@@ -1,14 +1,14 @@
 //! Short chaos runs without an injected bug have no violation, although the checkers had enough to check.
 
+use crate::seeds::{seeds, share};
 use crate::short_chaos::{self, ShortChaos};
 
-/// Number of seeds that every build runs.
 const SEEDS: u64 = 12;
 
 #[test]
 fn runs_without_a_bug_have_no_violation_although_much_was_checked() {
     let (mut fenced, mut completed, mut region_replies) = (0, 0, 0);
-    for seed in 0..SEEDS {
+    for seed in seeds(SEEDS) {
         let mut run = ShortChaos::new(seed, short_chaos::fast_settings());
         if let Err(violation) = run.run() {
             panic!("seed {seed}: {violation}\n{}", run.recent_trace(&violation));
@@ -17,7 +17,7 @@ fn runs_without_a_bug_have_no_violation_although_much_was_checked() {
         completed += run.world.linearizability().completed();
         region_replies += run.world.checked_region_replies();
     }
-    assert!(fenced > SEEDS, "only {fenced} frames came from below the floor");
-    assert!(completed > SEEDS * 100, "only {completed} client requests were completed");
-    assert!(region_replies > SEEDS * 500, "only {region_replies} replies of the region were checked");
+    assert!(fenced > share(SEEDS), "only {fenced} frames came from below the floor");
+    assert!(completed > share(SEEDS) * 100, "only {completed} client requests were completed");
+    assert!(region_replies > share(SEEDS) * 500, "only {region_replies} replies of the region were checked");
 }

@@ -5,6 +5,8 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use crate::seeds::share;
+
 fn sim(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_hivemind-sim")).args(args).output().expect("the binary runs")
 }
@@ -74,11 +76,12 @@ fn every_scenario_measures_its_metric_without_a_violation() {
     }
 }
 
-/// Runs three seeds of a scenario, and requires that none has a violation.
-fn run_three_seeds(scenario: &str, faults: &str, nodes: &str, duration: &str) -> Vec<Value> {
-    let size = ["--nodes", nodes, "--duration", duration, "--seed", "1", "--seeds", "3"];
+/// Runs seeds of a scenario, and requires that none has a violation.
+fn run_seeds(scenario: &str, faults: &str, nodes: &str, duration: &str) -> Vec<Value> {
+    let seeds = share(3);
+    let size = ["--nodes", nodes, "--duration", duration, "--seed", "1", "--seeds", &seeds.to_string()];
     let runs = run_without_violation(&[&["--scenario", scenario, "--faults", faults, "--json"], size.as_slice()].concat());
-    assert_eq!(runs.len(), 3, "{scenario} {faults}");
+    assert_eq!(runs.len() as u64, seeds, "{scenario} {faults}");
     assert!(runs.iter().all(|run| run["violation"].is_null()), "{scenario} {faults}: {runs:?}");
     runs
 }
@@ -94,7 +97,7 @@ fn incident_count(run: &Value, kind: &str) -> u64 {
 #[test]
 fn among_starved_hosts_only_those_that_crashed_are_evicted() {
     for faults in ["none", "wan"] {
-        for run in run_three_seeds("starvation", faults, "20", "90") {
+        for run in run_seeds("starvation", faults, "20", "90") {
             assert!(incident_count(&run, "slow_processes") > 0 && sample_count(&run, "removed_from_dns") > 0, "{faults}: {run}");
             assert_eq!(incident_count(&run, "leaves"), incident_count(&run, "crashes"), "{faults}: {run}");
         }
@@ -103,7 +106,7 @@ fn among_starved_hosts_only_those_that_crashed_are_evicted() {
 
 #[test]
 fn a_host_that_receives_nothing_disappears_from_dns_like_a_crashed_one() {
-    for run in run_three_seeds("deaf-host", "none", "12", "100") {
+    for run in run_seeds("deaf-host", "none", "12", "100") {
         assert!(sample_count(&run, "removed_from_dns") > 5, "{run}");
         assert!(run["latencies"]["removed_from_dns"]["median_ms"].as_f64() < Some(6_000.0), "{run}");
     }
@@ -122,7 +125,7 @@ fn the_first_request_after_the_crash_of_the_leader_is_answered_soon() {
 #[test]
 fn the_cluster_works_while_half_of_the_nodes_are_down() {
     for faults in ["none", "wan"] {
-        for run in run_three_seeds("mass-crash", faults, "20", "3") {
+        for run in run_seeds("mass-crash", faults, "20", "3") {
             assert!(incident_count(&run, "crashes") >= 8 && sample_count(&run, "applied_after_mass_crash") > 0, "{faults}: {run}");
             assert_eq!(incident_count(&run, "resumes"), incident_count(&run, "crashes"), "{faults}: {run}");
         }
@@ -132,7 +135,7 @@ fn the_cluster_works_while_half_of_the_nodes_are_down() {
 #[test]
 fn subscribers_resync_after_a_partition() {
     for faults in ["none", "wan"] {
-        for run in run_three_seeds("partition", faults, "24", "100") {
+        for run in run_seeds("partition", faults, "24", "100") {
             let resyncs = run["resyncs"].as_array().expect("a list");
             assert!(!resyncs.is_empty() && resyncs.len() as u64 == sample_count(&run, "resynced_after_partition"), "{faults}: {run}");
             assert!(resyncs.iter().all(|resync| resync["missing_bytes"].as_u64() > Some(0)), "hosts published meanwhile, {faults}: {run}");
@@ -146,12 +149,12 @@ fn every_scenario_works_with_wan_latency() {
     for (scenario, metric) in
         [("membership", "event_applied"), ("crash", "removed_from_dns"), ("join", "visible_to_all"), ("publish", "config_propagated")]
     {
-        for run in run_three_seeds(scenario, "wan", "9", "30") {
+        for run in run_seeds(scenario, "wan", "9", "30") {
             let median = run["latencies"][metric]["median_ms"].as_f64();
             assert!(median > Some(delay_ms), "{scenario}: {run}");
         }
     }
-    let mut runs = run_three_seeds("chaos", "wan", "9", "120");
+    let mut runs = run_seeds("chaos", "wan", "9", "120");
     for kind in ["crashes", "partitions", "slow_processes", "clock_jumps"] {
         // A seed draws its faults. Only about half of the runs have a clock jump.
         while runs.iter().all(|run| incident_count(run, kind) == 0) {

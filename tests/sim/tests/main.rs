@@ -1,4 +1,4 @@
-//! Simulations of many seeds. They need optimized code: `cargo test --profile sim -p hivemind-sim --test simulations`.
+//! Simulations of many seeds. Run them with `./test tests/sim/tests`.
 
 mod chaos;
 mod checker_coverage;
@@ -7,6 +7,7 @@ mod cluster;
 mod injected_bugs;
 mod many_nodes;
 mod public_outages;
+mod seeds;
 mod short_chaos;
 
 /// Simulations take a sixth less time than with the allocator of glibc.

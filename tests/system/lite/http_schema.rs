@@ -23,6 +23,11 @@ fn schemathesis() -> Command {
     command
 }
 
+/// `Coverage` sends the limits of each parameter to each route. The phases with random requests run only in `./test long`.
+fn phases() -> &'static [&'static str] {
+    if std::env::var_os("LONG_TESTS").is_some() { &["Coverage", "Fuzzing", "Stateful"] } else { &["Coverage"] }
+}
+
 fn position(at: SocketAddr) -> String {
     json::<Status>(at, "/api/v1/status?consistency=linearizable").unwrap().position.unwrap()
 }
@@ -41,10 +46,12 @@ fn the_api_matches_its_description_and_dry_runs_change_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let mut command = schemathesis();
     command.current_dir(folder.path()).arg("--config-file").arg(config);
-    let run = command.args(["run", &format!("http://{at}/openapi.json"), "--seed", SEED, "--rate-limit", "180/s"]).timed_output().unwrap();
+    command.args(["run", &format!("http://{at}/openapi.json"), "--seed", SEED, "--rate-limit", "180/s"]);
+    command.args(["--phases", &format!("examples,{}", phases().join(",").to_lowercase())]);
+    let run = command.timed_output().unwrap();
     let report = text(&run.stdout);
     assert!(run.status.success(), "{report}\n{}", text(&run.stderr));
-    for phase in ["Coverage", "Fuzzing", "Stateful"] {
+    for phase in phases() {
         assert!(report.contains(&format!("✅ {phase}")), "{phase} did not run:\n{report}");
     }
     assert_eq!(position(at), before, "dry runs must not change the cluster");

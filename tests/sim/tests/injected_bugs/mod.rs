@@ -18,6 +18,7 @@ use hivemind_sim::scenario::{FileFlaw, Scenario, SimRunOptions, run_with, run_wi
 use hivemind_sim::session_holders::{Flaw, SessionHolders};
 use hivemind_sim::world::World;
 
+use crate::seeds::{seeds, share};
 use crate::short_chaos::{self, ShortChaos};
 use key_clients::KeyClients;
 
@@ -123,7 +124,7 @@ fn run_with_key_clients(seed: u64, are_reads_linearizable: bool) -> Result<u64, 
 
 #[test]
 fn stateright_finds_an_order_of_all_operations_on_a_key() {
-    for seed in 0..HISTORY_SEEDS {
+    for seed in seeds(HISTORY_SEEDS) {
         let keys = run_with_key_clients(seed, true).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         assert!(keys > 20, "seed {seed}: only {keys} keys were checked");
     }
@@ -148,11 +149,11 @@ fn run_with_lease_candidates(seed: u64, settings: Settings) -> Result<u64, Viola
 #[test]
 fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
     let mut changes = 0;
-    for seed in 0..LEASE_SEEDS {
+    for seed in seeds(LEASE_SEEDS) {
         changes +=
             run_with_lease_candidates(seed, short_chaos::fast_settings()).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
-    assert!(changes > LEASE_SEEDS * 5, "only {changes} changes of the holder");
+    assert!(changes > share(LEASE_SEEDS) * 5, "only {changes} changes of the holder");
 }
 
 /// A run in which sessions compete for keys. Returns how often one has got them.
@@ -165,8 +166,8 @@ fn run_with_sessions(seed: u64, flaw: Option<Flaw>) -> Result<u64, Violation> {
 #[test]
 fn one_session_holds_all_its_keys_through_crashes_partitions_and_clock_jumps() {
     let changes: u64 =
-        (0..LEASE_SEEDS).map(|seed| run_with_sessions(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
-    assert!(changes > LEASE_SEEDS * 5, "only {changes} changes of the holder");
+        seeds(LEASE_SEEDS).map(|seed| run_with_sessions(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
+    assert!(changes > share(LEASE_SEEDS) * 5, "only {changes} changes of the holder");
 }
 
 #[test]
@@ -186,7 +187,7 @@ fn run_with_repetitions(seed: u64, changes_keys: bool) -> Result<u64, Violation>
 
 #[test]
 fn a_repeated_transaction_has_one_effect_through_crashes_partitions_and_clock_jumps() {
-    for seed in 0..LEASE_SEEDS {
+    for seed in seeds(LEASE_SEEDS) {
         let finished = run_with_repetitions(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         assert!(finished > 10, "seed {seed}: only {finished} transactions");
     }
