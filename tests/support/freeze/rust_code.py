@@ -17,6 +17,8 @@ EXAMPLES = {"custom_role": "examples/custom_role.rs", "embedded_node": "examples
 UNSTABLE = {"InjectedBug"}
 # The first line of a crate whose own paths are not promised. No crate of 0.1.1 has it, so all their paths are frozen there.
 PART_OF_THE_NODE = "A part of `hivemind-node`"
+# A module with this name is only for the other crates of the workspace.
+INTERNAL_MODULE = "internal"
 # It has one more field with the Cargo feature `injected-bugs`.
 OPEN_STRUCTS = {"Settings"}
 # Hidden modules whose types stay as they are, like documented ones.
@@ -58,6 +60,8 @@ def manual_examples(sources):
     files += [*sources.glob("docs/*.md"), *sources.glob("*/README.md"), *sources.glob("roles/*/README.md")]
     files += [*sources.glob("hivemind-node/**/src/**/*.rs"), *sources.glob("roles/support/*/src/*.rs")]
     for file in sorted(files):
+        if INTERNAL_MODULE in file.relative_to(sources).with_suffix("").parts:
+            continue
         text = file.read_text()
         if file.suffix == ".rs":
             text = "\n".join(re.findall(r"^\s*//[/!] ?(.*)$", text, re.M))
@@ -65,6 +69,8 @@ def manual_examples(sources):
         kinds = ["rust", "rust,no_run"] + (["", "no_run"] if file.suffix == ".rs" else [])
         for number, (kind, code) in enumerate((block for block in blocks if block[0] in kinds), 1):
             code = re.sub(r"^(\s*)#( |$)", r"\1", code, flags=re.M).replace('#[cfg(feature = "io")]\n', "")
+            # The examples in the parts of hivemind-node imitate that crate. A program uses the real one.
+            code = re.sub(r"^(use \w+ as hivemind_node;|mod hivemind_node \{.*\})\n", "", code, flags=re.M)
             if "fn main" not in code:
                 has_result = re.search(r"Ok::<\(\), (.*)>\(\(\)\)\n$", code)
                 code = f"fn main(){f' -> Result<(), {has_result[1]}>' if has_result else ''} {{\n{code}}}\n"
@@ -100,7 +106,7 @@ class Libraries:
             use = item["inner"].get("use")
             assert not (use and use["is_glob"]), path
             key, name = (self.key(crate, use["id"]), use["name"]) if use else (self.key(crate, item["id"]), item["name"])
-            if item["visibility"] != "public" or not key:
+            if item["visibility"] != "public" or not key or (key[1], name) == ("module", INTERNAL_MODULE):
                 continue
             self.paths.setdefault(key, []).append(f"{path}::{name}")
             if not hidden or f"{path}::".startswith(STABLE_MODULES):

@@ -1,0 +1,150 @@
+"""A cluster with data centres and a ship, queued events, ephemeral hosts, hosts that are down, and encrypted backups."""
+
+from pathlib import Path
+
+from machine import INTERFACE, PHASES, begin_cluster, kill, new_boot_id, node_options, pack_cluster, sh, start, stop, until
+from scenario import Scenario
+
+SHIP_GRANTS = "--grant 'read */*' --grant 'write aurora/*' --grant 'write global/*'"
+CUT_OFF = "api oslo1 /api/v1/members | jq -c '[.members[] | select(.cut_off) | .name] | sort'"
+EVENTS = "api {} /api/v1/streams/engine/records | jq -c '[.records[] | {{subject, text, author}}]'"
+
+
+def queue(text: str, stream: str = "engine") -> str:
+    return f"api ship1 /api/v1/host/queue/{stream}/aurora.speed -d {text} -H 'Idempotency-Key: {text}'"
+
+
+def add_host(host: str, number: int, token_options: str, options: str = "") -> None:
+    """Starts a host with an instance of the service `web`."""
+    sh(f"""
+        on oslo1 token create --label {host} --ttl 366d --uses 2 {token_options} > {host}.token
+        on {host} join --token-file {host}.token {node_options(host, number)} --set restart_grace=1h {options}
+        cp {host}.token {host}/join-token
+        printf 'addresses = ["192.0.2.{number}"]\\n[[service]]\\nname = "web"\\nport = 80\\n' > {host}/hosts.d/web.toml
+    """)
+    start(host)
+    until("api oslo1 /api/v1/services", host)
+
+
+def add_data(phase: str, number: int) -> None:
+    """An ephemeral host that is down, a site that is cut off, a reboot of the ship, and one of its events."""
+    add_host(f"{phase}-spot", number, "--ephemeral --forget-after 30d --site oslo")
+    add_host(f"{phase}-remote", number + 1, f"--site {phase}")
+    kill(f"{phase}-spot", f"{phase}-remote")
+    stop("ship1")
+    new_boot_id()
+    start("ship1")
+    until(queue(phase))
+    until(EVENTS.format("oslo1"), phase)
+    until("api oslo1 /api/v1/failed", f"{phase}-spot")
+    until(CUT_OFF, f"{phase}-remote", seconds=120)
+
+
+def take_snapshots() -> None:
+    """A purge causes a snapshot of its region. The control plane takes one after at most 1,536 entries."""
+    sh("on oslo1 kv put purged x; on oslo1 kv purge purged")
+    until("grep -q engine oslo1/data/groups/snapshots-*/*")
+    sh("""api oslo1 '/api/v1/grants#[1-1536]' --json '{"enabled": true}'""")
+    until("grep -q snapshot-remote oslo1/data/snapshots/*")
+
+
+def create_cluster() -> None:
+    sh(f"""
+        on oslo1 init {node_options("oslo1", 1)} --site oslo --roles dns_processor,host,observer > secrets
+        grep ^hmr1- secrets > recovery-key; rm secrets
+        age-keygen -o backup-key; echo 'a long passphrase' > passphrase
+    """)
+    start("oslo1")
+    until("on oslo1 stream create engine --keep 300d")
+    add_host(
+        "ship1",
+        2,
+        f"--site aurora --regions aurora {SHIP_GRANTS}",
+        "--site aurora --behind-nat --regions aurora --set copy_prefixes=ships/",
+    )
+    sh("""
+        on oslo1 region create aurora --voters 1; on oslo1 leader prefer --region global oslo
+        on oslo1 timing --release-after 1h --replace-after 2h
+        on oslo1 kv put ships/harbour oslo; on oslo1 kv put shore/secret 1
+        on oslo1 credential create sensor --grant 'write global/engine' > sensor.credential
+    """)
+    until("on ship1 kv put course 270 --region aurora")
+    add_data("snapshot", 3)
+    take_snapshots()
+    add_data("log", 5)
+    sh("on oslo1 leader prefer --region aurora aurora; on oslo1 member set ship1 --site aurora")
+    until("""api ship1 '/api/v1/sessions?region=aurora' --json '{"name": "pump", "host": "ship1"}'""")
+    # The region refuses this event, because its stream does not exist yet.
+    sh(queue("refused", "later"))
+    until("api oslo1 /api/v1/queues", "ship1")
+    until("api ship1 '/api/v1/kv?prefix=ships/&consistency=local'; grep -q harbour ship1/data/table-copies/db")
+    sh("on oslo1 backup key.age --recipient $(age-keygen -y backup-key); on oslo1 backup passphrase.age --age-passphrase-file passphrase")
+    kill("ship1")
+    until(CUT_OFF, "ship1", seconds=180)
+    stop("oslo1")
+    start("ship1")
+    until(queue("waiting"))
+    sh(queue("signed") + " --oauth2-bearer $(cat sensor.credential)")
+    stop("ship1")
+    sh("ls ship1/data/{boot-1,region-boots-1,cache.spare} oslo1/data/last-backup-1")
+
+
+def read_cluster_state(scenario: Scenario, voter: str) -> None:
+    scenario.poll(f"api {voter} /api/v1/timing", "3600")
+    scenario.poll(f"api {voter} /api/v1/tokens", "forget_after_s", "aurora")
+    scenario.poll(f"api {voter} /api/v1/admitted | jq -c '[.hosts[] | select(.token)]'", "ephemeral", "aurora", ignored="id state member")
+    for region, site in [("global", "oslo"), ("aurora", "aurora")]:
+        scenario.poll(f"api {voter} /api/v1/regions/{region} | jq '.placements[0].leader_site'", site)
+    scenario.poll(f"api {voter} '/api/v1/streams/engine/records?limit=2'", *PHASES)
+
+
+def cluster_scenario(output: Path) -> None:
+    scenario = Scenario(output)
+    scenario.start("ship1")
+    scenario.poll("on ship1 kv get course --region aurora", "270")
+    scenario.poll("api ship1 '/api/v1/sessions?region=aurora'", "pump")
+    scenario.poll("api ship1 '/api/v1/kv?prefix=ships/&consistency=local'", "harbour")
+    # The host remembers the idempotency keys of delivered and of waiting events.
+    for text in ["log", "waiting", "new"]:
+        scenario.run(f"{queue(text)} >&2")
+    scenario.poll("api ship1 /api/v1/host/queue", "later", ignored="reason")
+
+    scenario.start("oslo1")
+    read_cluster_state(scenario, "oslo1")
+    scenario.poll(EVENTS.format("oslo1"), "waiting", "sensor", "new")
+    scenario.poll(CUT_OFF, '["log-remote","snapshot-remote"]')
+    scenario.poll("api oslo1 /api/v1/members | jq -c '[.members[] | {name, site, behind_nat}] | sort_by(.name)'", "aurora")
+    scenario.poll("api oslo1 /api/v1/failed", "snapshot-spot", "log-spot")
+    scenario.poll("api oslo1 '/api/v1/services?down=true'", "snapshot-spot", "log-spot", "ship1", ignored="reason distance")
+    scenario.run("on oslo1 stream create later >&2; on ship1 queue retry >&2")
+    scenario.poll("api oslo1 /api/v1/streams/later/records | jq -c '[.records[].text]'", "refused")
+
+    scenario.start("snapshot-remote")
+    scenario.poll(CUT_OFF, '["log-remote"]')
+    scenario.start("snapshot-spot")
+    scenario.poll("ask-dns web.near.hive A", "192.0.2.3")
+    scenario.run(f"on spot3 join --token-file log-spot.token {node_options('spot3', 7)} >&2")
+    scenario.poll("""api oslo1 /api/v1/admitted | jq -c '.hosts[] | select(.name == "spot3")'""", "oslo", ignored="public_key")
+    scenario.save("cluster")
+    metrics = sh(f"api oslo1 /metrics | {INTERFACE} metrics | grep -E '^hivemind_(site|queue)_'")
+    (output / "metrics.txt").write_text(metrics)
+
+
+def backup_scenario(output: Path) -> None:
+    scenario = Scenario(output)
+    summary = "jq -c '{regions_on_ships, streams: [.streams[] | {region, name, records}]}'"
+    scenario.run(f"hivemind backup verify passphrase.age --age-passphrase-file passphrase --json | {summary}", "engine", "aurora")
+    secrets = "--identity-file backup-key --key-file recovery-key"
+    scenario.run(f"on oslo2 restore key.age {node_options('oslo2', 8)} --site oslo {secrets} --new-ca --yes >&2")
+    scenario.start("oslo2")
+    read_cluster_state(scenario, "oslo2")
+    scenario.poll("api oslo2 /api/v1/queues", "ship1")
+    scenario.save("backup")
+
+
+def freeze(output: Path) -> None:
+    begin_cluster()
+    create_cluster()
+    pack_cluster(output)
+    cluster_scenario(output)
+    backup_scenario(output)
