@@ -1,4 +1,5 @@
-//! The Rust code that was written against a release compiles, and runs if it needs no cluster of its own.
+//! The examples of each release compile, and run if they need no cluster of their own. `tests/system/released/public_items.rs` checks
+//! all other public items.
 //!
 //! If this does not compile, a public item has changed. Restore it: new data goes into new types.
 //!
@@ -6,14 +7,6 @@
 #![allow(warnings, deprecated, clippy::all, clippy::pedantic, clippy::restriction, reason = "frozen code cannot follow new rules")]
 
 hivemind_test_support::for_each_release! {
-    mod documented_items {
-        include!(concat!("../../released/", commit!(), "/code/documented_items.rs"));
-    }
-
-    mod hidden_items {
-        include!(concat!("../../released/", commit!(), "/code/hidden_items.rs"));
-    }
-
     mod manuals {
         include!(concat!("../../released/", commit!(), "/code/manuals.rs"));
     }

@@ -9,4 +9,5 @@ mod checksums;
 mod from_96024b3;
 mod newer_versions;
 mod release;
+mod since_a46b41d6;
 mod since_f1457315;

@@ -19,7 +19,7 @@ pub(crate) fn tests_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests")
 }
 
-/// A release, by its commit.
+/// A release, by its commit. `COMMIT/FOLDER` names a further cluster of it.
 #[derive(Clone, Copy)]
 pub(crate) struct Release(pub(crate) &'static str);
 
@@ -37,6 +37,13 @@ impl Release {
         let (frozen, today): (String, BTreeSet<&str>) = (self.read(name), today.lines().collect());
         assert!(!frozen.is_empty(), "{name} is empty");
         frozen.lines().filter(|line| !today.contains(line)).map(str::to_owned).collect()
+    }
+
+    /// Waits until these hosts together have all frozen metrics. A label appears only with the first series of its metric.
+    pub(crate) fn wait_for_metrics(self, machine: &Machine, hosts: &str) {
+        let script = format!("for host in {hosts}; do api $host /metrics; done | interface.py metrics");
+        let missing = || self.missing_lines("metrics.txt", &machine.run(&script).success());
+        until(|| format!("missing metrics: {:?}", missing()), || missing().is_empty().then_some(()));
     }
 
     /// A machine with `cluster.tar.xz` in `/run`. Its clock shows the time at which the archive was created, plus `later`.

@@ -23,7 +23,7 @@ test_each_release!(
     the_packaged_settings_are_valid_and_all_settings_keep_their_defaults,
 );
 
-fn perform(commit: &'static str, scenario: &str, later: Duration) -> Machine {
+pub(crate) fn perform(commit: &'static str, scenario: &str, later: Duration) -> Machine {
     let mut machine = Release(commit).unpack(later);
     machine.perform(&Release(commit).read(&format!("scenarios/{scenario}.jsonl")));
     machine
@@ -36,7 +36,7 @@ fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics
     };
     assert_eq!(missing("routes", "api eu1 /openapi.json"), NOTHING);
     assert_eq!(missing("fields", "api eu1 /openapi.json"), NOTHING);
-    assert_eq!(missing("metrics", "for host in eu1 web1 proxy1; do api $host /metrics; done"), NOTHING);
+    Release(commit).wait_for_metrics(&machine, "eu1 web1 proxy1");
 }
 
 fn the_backup_restores_all_data(commit: &'static str) {

@@ -1,0 +1,36 @@
+//! The clusters with sites, and with the state machine of a program, of each release since a46b41d6 continue.
+
+use hivemind_test_support::paths::program;
+
+use crate::release::Release;
+use crate::since_f1457315::{MINUTE, perform};
+
+hivemind_test_support::for_each_release! {
+    since a46b41d6:
+
+    #[test]
+    fn sites_queues_and_ephemeral_hosts_continue_and_have_all_metrics() {
+        super::continue_sites(concat!(commit!(), "/sites"));
+    }
+
+    #[test]
+    fn the_encrypted_backups_open_and_restore_the_sites() {
+        super::perform(concat!(commit!(), "/sites"), "backup", super::MINUTE);
+    }
+
+    #[test]
+    fn a_program_continues_with_the_snapshot_and_the_log_of_its_state_machine() {
+        super::continue_program(concat!(commit!(), "/state-machine"));
+    }
+}
+
+fn continue_sites(folder: &'static str) {
+    let machine = perform(folder, "cluster", MINUTE);
+    Release(folder).wait_for_metrics(&machine, "oslo1");
+}
+
+fn continue_program(folder: &'static str) {
+    let mut machine = Release(folder).unpack(MINUTE);
+    std::os::unix::fs::symlink(program("examples/ledger"), machine.path("bin/ledger")).unwrap();
+    machine.perform(&Release(folder).read("scenarios/cluster.jsonl"));
+}
