@@ -26,13 +26,15 @@ use large_region::{Content, Moment, is_in_files, kill_at};
 use load::{Load, Server};
 
 /// The last release. `./test` builds the same one.
-const LAST_RELEASE: &str = "f96f4a33";
+const LAST_RELEASE: &str = "a46b41d6";
 /// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
 /// The index of the host that creates the cluster.
 const FIRST: usize = 3;
 /// The region that the cluster has besides `global`.
 const REGION: &str = "eu";
+/// What all released programs say about a cluster with a feature that they do not know.
+const LACKS_FEATURES: &str = "does not support the enabled features";
 /// Time limit for every wait.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -277,9 +279,11 @@ impl Cluster {
             std::fs::File::options().write(true).open(&backup)?.set_len(length)?;
             restored = restore();
         }
-        ensure!(restored.as_ref().is_err_and(|error| error.contains("a newer version")), "the old `restore` gives {restored:?}");
+        // A release that knows all formats in the backup reads it, and then finds the feature that it lacks.
+        let is_too_new = |error: &String| error.contains("a newer version") || error.contains(LACKS_FEATURES);
+        ensure!(restored.as_ref().is_err_and(is_too_new), "the old `restore` gives {restored:?}");
         let token = self.hosts[FIRST].run_cli(&["token", "create"])?;
-        refuses(&mut Host::join(old, "web2", &token, false)?, "does not support the enabled features")?;
+        refuses(&mut Host::join(old, "web2", &token, false)?, LACKS_FEATURES)?;
         for host in &mut self.hosts[..2] {
             host.stop()?;
             refuses(host, "has format")?;
