@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::{REPEATS_WRITES, registry};
-use http::{HeaderMap, Method};
+use http::{HeaderMap, Method, StatusCode};
 use serde::de::DeserializeOwned;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::endpoint::{ExchangeError, Limits, MAX_RESPONSE_BYTES};
-use super::http_client::{ApiResponse, HttpClient, parse};
+use super::http_client::{HttpClient, parse};
+use super::node_client::{ApiResponse, SendError, attempt};
 use super::request::ApiRequest;
-use super::{ClientError, RETRY_DELAY, WRITE_REPETITION, routes};
+use super::retry_policy::Attempts;
+use super::{ClientError, WRITE_REPETITION, routes};
 
 const LIMITS: Limits =
     Limits { connect: Duration::from_secs(5), response: Duration::from_secs(15), bytes: MAX_RESPONSE_BYTES, idle_connections: 64 };
@@ -48,32 +50,17 @@ impl HttpClient {
     }
 
     async fn repeat(&self, request: &ApiRequest, needs_upgrade: bool) -> Result<ApiResponse, ClientError> {
-        let (mut number, first) = self.send_to_any(request).await;
-        if !matches!(first, Err(ClientError::OutcomeUnknown)) {
-            return first;
-        }
-        let until = Instant::now() + WRITE_REPETITION;
-        while Instant::now() < until {
-            sleep(RETRY_DELAY).await;
+        let mut attempts = Attempts::new(WRITE_REPETITION);
+        let (mut number, mut result) = self.send_to_any(request).await;
+        while let Err(error) = result {
+            attempts.retry_after(error).await?;
             if self.is_one_sender() {
                 number = self.after(number);
             }
-            if needs_upgrade && !self.probe(number).await.is_some_and(|headers| headers.contains_key(REPEATS_WRITES)) {
-                continue;
-            }
-            match self.send_to(number, request).await {
-                Ok(response) => return Ok(response),
-                // The region looks whether it knows the request before it checks the conditions.
-                Err(ClientError::Rejected(problem))
-                    if problem.revision.is_some() || problem.error_kind() == Some(ApiErrorKind::Changed) =>
-                {
-                    return Err(ClientError::Rejected(problem));
-                }
-                // Other errors say nothing about the first attempt.
-                Err(_) => {}
-            }
+            let is_safe = !needs_upgrade || self.probe(number).await.is_some_and(|headers| headers.contains_key(REPEATS_WRITES));
+            result = if is_safe { self.send_to(number, request).await } else { Err(ClientError::Unsupported) };
         }
-        first
+        result
     }
 
     /// Whether all nodes take this client for the same one. Without a credential, a local client is a user of that node's host.
@@ -121,18 +108,19 @@ impl HttpClient {
 
     async fn exchange(&self, number: usize, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
         let server = &self.servers[number];
-        let mut response = match server.send_patiently(request, self.authorization.as_ref(), LIMITS).await {
-            Ok(response) => response,
-            Err(ExchangeError::NoResponse(reason)) => return Err(self.lost(number, request, reason)),
-            Err(error) => return Err(ClientError::Unreachable { node: server.address.to_string(), reason: error.to_string() }),
-        };
-        let status = response.status;
-        let headers = std::mem::take(&mut response.headers);
-        let body = response.read().await.map_err(|reason| self.lost(number, request, reason))?;
-        match (ApiResponse { status, headers, body }).into_result() {
-            Err(ClientError::OutcomeUnknown) => Err(self.lost(number, request, format!("status {status}"))),
-            result => result,
-        }
+        let lost = |reason| self.lost(number, request, reason);
+        attempt(server, request, self.authorization.as_ref(), LIMITS).await.map_err(|error| match error {
+            SendError::Exchange(ExchangeError::NoResponse(reason)) | SendError::Unreadable { reason, .. } => lost(reason),
+            SendError::Exchange(unsent) => ClientError::Unreachable { node: server.address.to_string(), reason: unsent.to_string() },
+            SendError::Foreign(status) if status.is_server_error() => lost(format!("status {status}")),
+            SendError::Foreign(_) => ClientError::Unsupported,
+            SendError::Problem(problem) => match problem.error_kind() {
+                Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum) => ClientError::Unavailable,
+                Some(ApiErrorKind::OutcomeUnknown) => lost(format!("status {}", StatusCode::GATEWAY_TIMEOUT)),
+                Some(ApiErrorKind::TooMany) => ClientError::Busy,
+                _ => ClientError::Rejected(problem),
+            },
+        })
     }
 
     /// The error if a request may have arrived, but has no answer.

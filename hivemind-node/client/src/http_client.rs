@@ -5,14 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
-use bytes::Bytes;
 use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use http::{HeaderMap, HeaderValue, StatusCode};
+use http::HeaderValue;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use super::endpoint::Endpoint;
+use super::node_client::{self, ApiResponse};
 use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
 use super::{Access, ClientError, RegionClient};
 
@@ -153,40 +152,11 @@ impl HttpClient {
 }
 
 fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
-    let mut value = HeaderValue::from_str(&format!("Bearer {}", hivemind_types::text_file::trimmed(secret)))
-        .map_err(|_| HttpSettingsError::Credential)?;
-    value.set_sensitive(true);
-    Ok(value)
+    node_client::authorization(hivemind_types::text_file::trimmed(secret)).map_err(|_| HttpSettingsError::Credential)
 }
 
 pub(super) fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
-    serde_json::from_slice(&response.body).map_err(|_| ClientError::Unsupported)
-}
-
-/// A response with any status.
-pub(super) struct ApiResponse {
-    pub(super) status: StatusCode,
-    pub(super) headers: HeaderMap,
-    pub(super) body: Bytes,
-}
-
-impl ApiResponse {
-    pub(super) fn into_result(self) -> Result<Self, ClientError> {
-        if self.status.is_success() {
-            return Ok(self);
-        }
-        let problem: ApiErrorBody = serde_json::from_slice(&self.body).map_err(|_| {
-            // A proxy may answer instead of a node.
-            match self.status.is_server_error() {
-                true => ClientError::OutcomeUnknown,
-                false => ClientError::Unsupported,
-            }
-        })?;
-        Err(match problem.error_kind() {
-            Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum) => ClientError::Unavailable,
-            Some(ApiErrorKind::OutcomeUnknown) => ClientError::OutcomeUnknown,
-            Some(ApiErrorKind::TooMany) => ClientError::Busy,
-            _ => ClientError::Rejected(Box::new(problem)),
-        })
-    }
+    // The status says that a change was made, so the error must not deny that.
+    let error = if response.is_of_change { ClientError::OutcomeUnknown } else { ClientError::Unsupported };
+    serde_json::from_slice(&response.body).map_err(|_| error)
 }

@@ -16,7 +16,8 @@ use http::HeaderValue;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::http_client::{ApiResponse, HttpClient, parse};
+use super::http_client::{HttpClient, parse};
+use super::node_client::ApiResponse;
 use super::request::{ApiRequest, IDEMPOTENCY_KEY};
 use super::routes::{self, Route};
 use super::{ClientError, Consistency};

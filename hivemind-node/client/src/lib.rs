@@ -1,8 +1,7 @@
 //! The client of regions and of the HTTP API, for programs, for the tool and for the node itself.
 //!
 //! A [`RegionClient`] sends its requests with an [`HttpClient`], or through a node in the same process ([`NodeAccess`]).
-//! An [`Endpoint`] has the connections to one node. The tool uses it too, because it has its own messages. Both take their
-//! paths from [`routes`].
+//! An [`Endpoint`] has the connections to one node, and [`routes`] the paths.
 
 mod consumer_reader;
 mod endpoint;
@@ -16,10 +15,12 @@ mod keys;
 mod lock;
 mod lock_table;
 mod node_access;
+mod node_client;
 mod queue;
 mod renewals;
 mod request;
 mod retry;
+mod retry_policy;
 mod role_api;
 pub mod routes;
 mod server_address;
@@ -51,7 +52,6 @@ pub use hivemind_records::{
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::region::RegionName;
-use tokio::time::{Instant, sleep};
 
 pub use self::consumer_reader::ConsumerReader;
 pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
@@ -65,6 +65,7 @@ pub use self::node_access::{Answered, BoxFuture, Changed, NodeAccess, NodeSide};
 pub use self::renewals::Lost;
 pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
+use self::retry_policy::{Attempts, RetryPolicy};
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 pub use self::services::{Instance, Registration};
@@ -76,10 +77,18 @@ pub use self::watch_cursor::WatchCursor;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 pub use self::worker::{Job, retry_delay};
 
+/// What other crates of hivemind need. It is not offered to programs, and can change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::lock::resume_lock_request;
+    pub use crate::node_client::{ApiResponse, NodeClient, SendError};
+    pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
+}
+
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// A batch of unknown outcome is sent again for this time.
-const WRITE_REPETITION: Duration = Duration::from_secs(15);
+const WRITE_REPETITION: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(15));
 
 /// Whether a read must include everything that was acknowledged before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -361,26 +370,25 @@ impl RegionClient {
         let must_repeat = matches!(&self.access, Access::Node(node) if !node.repeats_commands());
         let batch = (must_repeat || self.http().is_some()).then(|| self.batches.next());
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(&self.author), batch };
-        let mut result = self.change_or_create(&command, true).await;
-        let first_result = Instant::now();
-        while must_repeat
-            && result == Err(ClientError::OutcomeUnknown)
-            && first_result.elapsed() < WRITE_REPETITION
-            && self.access.is_running()
-        {
-            result = match self.change(&command).await {
-                // The region looks whether it has written the batch before it checks the conditions.
-                decided @ (Ok(_) | Err(ClientError::Refused(RegionError::Conflict { .. }))) => decided,
-                // Other errors say nothing about the first attempt.
-                Err(_) => {
-                    sleep(RETRY_DELAY).await;
-                    Err(ClientError::OutcomeUnknown)
-                }
-            };
-        }
+        let result = match must_repeat {
+            true => Box::pin(self.change_until_decided(&command)).await,
+            false => self.change_or_create(&command, true).await,
+        };
         match result? {
             RegionResult::Written { first, written } => Ok(Written { first, count: written }),
             _ => Err(ClientError::Unsupported),
+        }
+    }
+
+    /// Repeats a command with a batch id, for a node that does not do that itself.
+    async fn change_until_decided(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
+        let mut attempts = Attempts::new(WRITE_REPETITION);
+        loop {
+            match self.change_or_create(command, true).await {
+                Ok(result) => return Ok(result),
+                Err(error) if self.access.is_running() => attempts.retry_after(error).await?,
+                Err(error) => return Err(attempts.error_of_request(error)),
+            }
         }
     }
 

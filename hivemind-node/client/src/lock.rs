@@ -71,6 +71,8 @@ impl LockRequest {
     }
 
     /// Gives up after this time, with [`ClientError::LockHeld`] or the last error. With zero, it makes one attempt. Default: no limit.
+    ///
+    /// The error is [`ClientError::OutcomeUnknown`] if an attempt without an answer may still have the lock.
     pub fn wait(self, wait: Duration) -> Self {
         LockRequest { wait, ..self }
     }
@@ -97,7 +99,7 @@ impl LockRequest {
     pub async fn lead<F: Future>(self, mut work: impl FnMut(u64) -> F) -> Result<F::Output, ClientError> {
         let mut has_led = false;
         loop {
-            let lock = Box::pin(self.acquire(has_led)).await?;
+            let lock = Box::pin(self.acquire(has_led, None)).await?;
             has_led = true;
             let mut work = Box::pin(work(lock.token()));
             // After a pause, the work can wake before the timer of the loss.
@@ -118,7 +120,8 @@ impl LockRequest {
         }
     }
 
-    async fn acquire(&self, mut has_answered: bool) -> Result<Lock, ClientError> {
+    /// `last_doubt`: when the last attempt of unknown outcome has ended.
+    async fn acquire(&self, mut has_answered: bool, mut last_doubt: Option<Instant>) -> Result<Lock, ClientError> {
         check_ttl(self.ttl)?;
         let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
         let contender = Contender { client: self.client.clone(), name: entry_name(&self.name)?, holder, ttl: self.ttl };
@@ -128,12 +131,28 @@ impl LockRequest {
             match attempt(&contender, remaining).await {
                 Ok(Some(lock)) => return Ok(lock),
                 Ok(None) => {}
-                Err(error) if self.client.outlasts(&error, has_answered) && !remaining().is_zero() => sleep(RETRY_DELAY).await,
+                Err(error) if self.client.outlasts(&error, has_answered) && !remaining().is_zero() => {
+                    if error.may_have_changed() {
+                        last_doubt = Some(Instant::now());
+                    }
+                    sleep(RETRY_DELAY).await;
+                }
+                // Each attempt is a new request, so even a lock that is held may be the work of an earlier one, until its lifetime ends.
+                Err(_) if last_doubt.is_some_and(|time| time.elapsed() < self.ttl) => return Err(ClientError::OutcomeUnknown),
                 Err(error) => return Err(error),
             }
             has_answered = true;
         }
     }
+}
+
+/// Waits for a lock after an attempt that has failed with this error. It also waits while the node restarts.
+///
+/// # Errors
+/// [`ClientError`].
+pub async fn resume_lock_request(request: LockRequest, first_error: &ClientError) -> Result<Lock, ClientError> {
+    let last_doubt = first_error.may_have_changed().then(Instant::now);
+    Box::pin(request.acquire(true, last_doubt)).await
 }
 
 /// Gets the lock, or waits until another attempt is useful.
@@ -164,7 +183,7 @@ impl IntoFuture for LockRequest {
     type IntoFuture = BoxFuture<'static, Self::Output>;
 
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(async move { self.acquire(false).await })
+        Box::pin(async move { self.acquire(false, None).await })
     }
 }
 

@@ -1,8 +1,6 @@
 //! Queues events on a host, which writes them to their stream as soon as the region answers.
 
-use tokio::time::{Instant, sleep};
-
-use crate::{Access, ClientError, NewRecord, RETRY_DELAY, RegionClient, StreamName, WRITE_REPETITION};
+use crate::{Access, ClientError, NewRecord, RegionClient, StreamName, WRITE_REPETITION};
 
 impl RegionClient {
     /// Queues up to 1,000 events for a log, and returns when they are synced to the disk of the host. This needs no link to the voters.
@@ -30,14 +28,6 @@ impl RegionClient {
             Access::Node(node) => return node.queue(self, stream, &events, Some(key)).await,
             Access::Http(http) => http,
         };
-        let attempt = || Box::pin(http.queue(&self.region, stream, &events, key));
-        let mut result = attempt().await;
-        let first_result = Instant::now();
-        while result == Err(ClientError::OutcomeUnknown) && first_result.elapsed() < WRITE_REPETITION {
-            sleep(RETRY_DELAY).await;
-            // An error says nothing about the first attempt.
-            result = attempt().await.map_err(|_| ClientError::OutcomeUnknown);
-        }
-        result
+        WRITE_REPETITION.run(|| Box::pin(http.queue(&self.region, stream, &events, key))).await
     }
 }

@@ -89,8 +89,8 @@ impl Renewals {
         if times.renew_at() <= now() {
             times.renewed(now());
             if timeout(times.renew_at().since(now()), lease.renew()).await != Ok(Ok(())) {
-                let _ = timeout(MIN_RELEASE_TIME, lease.end()).await;
-                return Err(ClientError::Busy);
+                let is_undone = timeout(MIN_RELEASE_TIME, lease.end()).await == Ok(Ok(()));
+                return Err(if is_undone { ClientError::Busy } else { ClientError::OutcomeUnknown });
             }
         }
         let (sender, state) = watch::channel(State { times, refusal: None });

@@ -10,7 +10,7 @@ import ssl
 import threading
 import time
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Self, TypeVar
 from urllib.parse import quote, urlsplit
@@ -124,6 +124,17 @@ class _Node:
         return OutcomeUnknown(f"{self.name}: {reason}; the change may have been made, so read before you try again", "outcome-unknown")
 
 
+@contextlib.contextmanager
+def _in_doubt() -> Iterator[None]:
+    """Surrounds an attempt after one of unknown outcome. Drops each error that says nothing about that earlier attempt."""
+    try:
+        yield
+    except Error as error:
+        # A region recognizes a repeated request before it checks the conditions.
+        if error.kind == "changed" or error.revision is not None:
+            raise
+
+
 def _is_loopback(host: str) -> bool:
     try:
         return ipaddress.ip_address(host).is_loopback
@@ -170,10 +181,14 @@ class Connection:
 
     def send_repeatable(self, request: Request) -> httpx.Response:
         """Like `send`, for a change whose repetition does no harm. After a lost answer, it tries each other node once."""
+        try:
+            return self.send(request)
+        except OutcomeUnknown as error:
+            unknown = error
         for _ in self._nodes[1:]:
-            with contextlib.suppress(OutcomeUnknown):
+            with _in_doubt():
                 return self.send(request)
-        return self.send(request)
+        raise unknown
 
     def send(self, request: Request) -> httpx.Response:
         """Sends a request to the first node that answers. A change is sent only once, unless it certainly did not arrive."""
@@ -192,13 +207,9 @@ class Connection:
         while time.monotonic() < until and not self.closed.wait(RETRY_DELAY):
             if self._is_one_sender:
                 node = self._after(node)
-            try:
+            with _in_doubt():
                 if not needs_upgrade or "hivemind-repeats-writes" in self._send_to(node, Request("GET", "/healthz")).headers:
                     return self._send_to(node, request)
-            except Error as error:
-                # The region looks whether it knows the request before it checks the conditions. Other errors say nothing about it.
-                if error.kind == "changed" or error.revision is not None:
-                    raise
         raise unknown
 
     def patiently(self, call: Callable[[], T], until: float = math.inf) -> T:

@@ -1,13 +1,14 @@
 """A lock that renews itself, and decides by the own clock when it is lost."""
 
 import contextlib
+import math
 import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
 from ._connection import RETRY_DELAY, WAIT, Connection, Request, duration, segment
-from ._errors import Conflict, Error, LockHeld, LockLost, Unavailable
+from ._errors import Conflict, Error, LockHeld, LockLost, OutcomeUnknown, Unavailable
 
 #: A wait looks at the clock this often, in seconds, because timers do not run while the machine sleeps.
 CLOCK_INTERVAL = 0.1
@@ -112,10 +113,29 @@ class Lock:
                 self._ended.wait(min(RETRY_DELAY, ttl / 50))
 
 
+def _wait_for(contender: Contender, until: float) -> Lock:
+    doubt_ends = -math.inf
+
+    def attempt() -> Lock:
+        nonlocal doubt_ends
+        try:
+            return contender.acquire(until)
+        except OutcomeUnknown:
+            doubt_ends = _now() + contender.ttl
+            raise
+
+    try:
+        return contender.connection.patiently(attempt, until)
+    except Error as error:
+        # Each attempt is a new request, so even a lock that is held may be the work of an earlier one, until its lifetime ends.
+        if not error.may_have_changed and _now() < doubt_ends:
+            raise OutcomeUnknown(f"an attempt without an answer may have taken the lock {contender.name}", "outcome-unknown") from error
+        raise
+
+
 @contextlib.contextmanager
 def hold(contender: Contender, wait: float) -> Iterator[Lock]:
-    until = time.monotonic() + wait
-    lock = contender.connection.patiently(lambda: contender.acquire(until), until)
+    lock = _wait_for(contender, time.monotonic() + wait)
     try:
         threading.Thread(target=lock._keep, name=f"hivemind lock {contender.name}", daemon=True).start()
         yield lock

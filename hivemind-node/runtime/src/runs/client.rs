@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use hivemind_client::internal::RetryPolicy;
 use hivemind_client::{ClientError, Consistency, HttpClient, NodeSide as _, RegionClient};
 use hivemind_core::ids::NodeName;
 use hivemind_core::keys::Keys;
@@ -26,7 +27,7 @@ use crate::handle::NodeHandle;
 /// The clocks of the sender and of the node may differ by this much, in milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 300_000;
 /// How often a request is sent if it gets no answer. It has the same effect each time.
-const ATTEMPTS: usize = 3;
+const ATTEMPTS: u32 = 3;
 
 /// Why a request about runs failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -201,14 +202,7 @@ impl RunClient {
     }
 
     async fn change(&self, command: RunCommand) -> Result<RegionResult, RunClientError> {
-        let mut result = self.change_once(&command).await;
-        for _ in 1..ATTEMPTS {
-            if result == Err(ClientError::OutcomeUnknown) {
-                // A later refusal says nothing about the first attempt.
-                result = self.change_once(&command).await.map_err(|_| ClientError::OutcomeUnknown);
-            }
-        }
-        Ok(result?)
+        Ok(RetryPolicy::attempts(ATTEMPTS).run(|| self.change_once(&command)).await?)
     }
 
     async fn change_once(&self, command: &RunCommand) -> Result<RegionResult, ClientError> {
