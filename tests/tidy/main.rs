@@ -14,6 +14,7 @@ mod rust_source;
 mod supervised_tasks;
 mod text_files;
 mod time_limits;
+mod tool_requests;
 mod tracked_files;
 
 use tracked_files::{File, Finding};

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use hivemind_client::ClientError;
+use hivemind_client::internal::{AttemptError, Verdict};
 use hivemind_core::printable::Printable;
 use hivemind_daemon::settings_file::SettingsFileError;
 use hivemind_daemon::{DaemonError, ExitStatus};
@@ -14,6 +15,8 @@ use hivemind_runtime::enroll::EnrollError;
 pub(crate) enum CliError {
     /// The request was refused, and nothing was changed.
     Refused(String),
+    /// Like [`Refused`](Self::Refused), if the node does not accept this client. That says nothing about what the cluster has or supports.
+    Denied(String),
     /// Like [`Refused`](Self::Refused), if the output has explained it already.
     AlreadyReported,
     /// The arguments or settings are invalid.
@@ -34,6 +37,14 @@ impl CliError {
         CliError::Refused(error.to_string())
     }
 
+    fn of_verdict(verdict: Verdict, message: String) -> Self {
+        match verdict {
+            Verdict::Unknown => CliError::ResultUnknown(message),
+            Verdict::Unavailable => CliError::NoAnswer(message),
+            Verdict::Refused | Verdict::ConditionFailed => CliError::Refused(message),
+        }
+    }
+
     /// The error of a command that has `done` a part of its work. Its status must not say that nothing was changed.
     pub(crate) fn after(self, done: &str) -> Self {
         CliError::ResultUnknown(format!("{}; {done}", self.message().unwrap_or_default().trim_end_matches("; nothing was changed")))
@@ -41,7 +52,7 @@ impl CliError {
 
     pub(crate) fn exit_status(&self) -> u8 {
         match self {
-            CliError::Refused(_) | CliError::AlreadyReported => 1,
+            CliError::Refused(_) | CliError::Denied(_) | CliError::AlreadyReported => 1,
             CliError::Usage(_) => 2,
             CliError::NoAnswer(_) => 3,
             CliError::ResultUnknown(_) => 4,
@@ -54,6 +65,7 @@ impl CliError {
         match self {
             CliError::AlreadyReported | CliError::Command { .. } => None,
             CliError::Refused(message)
+            | CliError::Denied(message)
             | CliError::Usage(message)
             | CliError::NoAnswer(message)
             | CliError::ResultUnknown(message)
@@ -62,37 +74,25 @@ impl CliError {
     }
 }
 
+impl AttemptError for CliError {
+    fn verdict(&self) -> Verdict {
+        match self {
+            CliError::ResultUnknown(_) => Verdict::Unknown,
+            CliError::NoAnswer(_) => Verdict::Unavailable,
+            _ => Verdict::Refused,
+        }
+    }
+}
+
 impl From<ApiErrorBody> for CliError {
     fn from(problem: ApiErrorBody) -> Self {
         let message = problem.detail.clone();
         match problem.error_kind() {
-            // Scripts take the status of a refusal to mean that a key does not exist.
-            None if problem.is_about_lost_records() => CliError::NoAnswer(message),
-            Some(ApiErrorKind::OutcomeUnknown) => CliError::ResultUnknown(message),
-            Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum | ApiErrorKind::TooMany | ApiErrorKind::TooSlow) => {
-                CliError::NoAnswer(message)
-            }
-            Some(ApiErrorKind::Unauthorized) => CliError::Refused(format!(
+            Some(ApiErrorKind::Unauthorized) => CliError::Denied(format!(
                 "{message}; pass one with --credential-file or HIVEMIND_CREDENTIAL_FILE, or connect to the node's Unix socket"
             )),
-            Some(
-                ApiErrorKind::BadRequest
-                | ApiErrorKind::BadQuery
-                | ApiErrorKind::BadBody
-                | ApiErrorKind::Forbidden
-                | ApiErrorKind::ForeignOrigin
-                | ApiErrorKind::NoRoute
-                | ApiErrorKind::NotFound
-                | ApiErrorKind::Method
-                | ApiErrorKind::Conflict
-                | ApiErrorKind::Changed
-                | ApiErrorKind::TooLarge
-                | ApiErrorKind::UriTooLong
-                | ApiErrorKind::HeadTooLarge
-                | ApiErrorKind::MediaType
-                | ApiErrorKind::Misdirected,
-            )
-            | None => CliError::Refused(message),
+            Some(ApiErrorKind::Forbidden | ApiErrorKind::ForeignOrigin | ApiErrorKind::Misdirected) => CliError::Denied(message),
+            _ => CliError::of_verdict(problem.verdict(), message),
         }
     }
 }
@@ -103,9 +103,7 @@ impl From<ClientError> for CliError {
         let message = Printable(&error).to_string();
         match error {
             ClientError::Rejected(problem) => ApiErrorBody { detail: message, ..*problem }.into(),
-            _ if error.may_have_changed() => CliError::ResultUnknown(message),
-            _ if error.is_temporary() => CliError::NoAnswer(message),
-            _ => CliError::Refused(message),
+            _ => CliError::of_verdict(error.verdict(), message),
         }
     }
 }

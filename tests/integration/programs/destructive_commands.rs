@@ -14,7 +14,7 @@ use crate::backup_files::tool;
 use crate::damaged_copies::three_voters;
 
 /// They change nothing in the cluster, or in a data folder.
-const READS: &str = "app list, app show, backup verify, ca, ca show, check, completions, config, configs, consumer list, consumer show, \
+pub(crate) const READS: &str = "app list, app show, backup verify, ca, ca show, check, completions, config, configs, consumer list, consumer show, \
     credential list, credential show, doctor, events, explain, features list, grants show, history, hook list, hook show, kv export, \
     kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, queue list, queue show, \
     region copies, region list, region show, \
@@ -106,7 +106,7 @@ const SPARE: [&str; 6] = [
 ];
 
 /// The names of all subcommands that can run, at any depth.
-fn commands_below(parent: &Command) -> Vec<String> {
+pub(crate) fn commands_below(parent: &Command) -> Vec<String> {
     let mut names = Vec::new();
     for command in parent.get_subcommands() {
         let name = command.get_name();

@@ -45,15 +45,19 @@ fn verdict(problems: &Problems) -> Result<(), CliError> {
 }
 
 /// What other members report about the node with this status.
-pub(crate) async fn reported_by_others(client: &ApiClient, status: &Status) -> Vec<String> {
+pub(crate) async fn reported_by_others(client: &ApiClient, status: &Status) -> Result<Vec<String>, CliError> {
     // Without a voter, the answer would be late and empty.
     if status.condition.degraded || status.condition.stale {
-        return Vec::new();
+        return Ok(Vec::new());
     }
-    let history = client.get::<MemberHistory>(&format!("/api/v1/members/{}/history", status.name)).await;
-    let problems = history.into_iter().flat_map(|history| history.problems).filter(|reported| reported.member != status.name);
+    let history: MemberHistory = match client.get(&format!("/api/v1/members/{}/history", status.name)).await {
+        // The cluster does not know this node.
+        Err(CliError::Refused(_)) => return Ok(Vec::new()),
+        history => history?,
+    };
+    let problems = history.problems.into_iter().filter(|reported| reported.member != status.name);
     let by_message: BTreeMap<String, String> = problems.map(|reported| (reported.problem.message, reported.member)).collect();
-    by_message.into_iter().map(|(message, member)| format!("{member} reports: {message}")).collect()
+    Ok(by_message.into_iter().map(|(message, member)| format!("{member} reports: {message}")).collect())
 }
 
 /// A table in which a problem that several members report has one row.

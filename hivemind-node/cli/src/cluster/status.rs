@@ -21,7 +21,10 @@ struct NodeReport {
 
 pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let status: Located<Status> = client.get("/api/v1/status").await?;
-    let reported_by_others = problems::reported_by_others(client, &status.item).await;
+    let reported_by_others = problems::reported_by_others(client, &status.item).await.unwrap_or_else(|error| {
+        printer.note(&format!("cannot tell what other members report about this node: {}", error.message().unwrap_or_default()));
+        Vec::new()
+    });
     printer.data(&NodeReport { status, reported_by_others }, |NodeReport { status, reported_by_others: others }| {
         let link = if status.cut_off { ", cut off from a majority of the voters" } else { "" };
         let site = status.site.as_ref().map(|site| ("site", format!("{site}{link}")));

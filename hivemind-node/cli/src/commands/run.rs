@@ -28,8 +28,6 @@ use crate::value_parsers::Share;
 
 /// The default expiry of a run whose hosts take turns.
 const ROLLING_EXPIRY: Duration = Duration::from_hours(24);
-/// How often the run is sent if the response is lost. The cluster recognizes it.
-const ATTEMPTS: usize = 3;
 /// With a lower limit, the user has probably forgotten the unit.
 const MIN_USEFUL_MEMORY: u64 = 1 << 20;
 
@@ -180,13 +178,7 @@ pub(super) async fn send(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let body = RunBody { signed: STANDARD.encode(codec::encode(run)), targets: hosts.iter().map(ToString::to_string).collect() };
-    let mut sent: Result<RunRef, CliError> = client.post("/api/v1/runs", &body).await;
-    for _ in 1..ATTEMPTS {
-        if let Err(CliError::ResultUnknown(first)) = sent {
-            sent = client.post("/api/v1/runs", &body).await.map_err(|_| CliError::ResultUnknown(first));
-        }
-    }
-    let run = sent?;
+    let run: RunRef = client.post_repeatable("/api/v1/runs", &body).await?;
     if args.detach {
         return printer.result(&run, |run| format!("{}\n", run.id));
     }

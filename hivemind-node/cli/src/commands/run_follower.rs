@@ -7,6 +7,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{Run, RunDetail, RunOutput, RunTarget, RunTargetState};
+use hivemind_client::internal::RetryPolicy;
 use hivemind_client::percent_encoded;
 use hivemind_core::keys::Hasher;
 use serde::Serialize;
@@ -24,7 +25,7 @@ use crate::terminal::printer::Printer;
 /// How long a request waits for a change. It is also the time between two reads of the output of a command that runs.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to go on trying while the node does not answer.
-const NODE_TIMEOUT: Duration = Duration::from_secs(60);
+const NODE_RETRIES: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(60)).waiting_for_node();
 /// How long to wait for hosts that are not reachable. They may be restarting.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of hosts whose output is read in one round.
@@ -74,11 +75,10 @@ impl RunState {
 
     /// Reads the changes, and waits for one up to this time. Goes on while the node restarts.
     pub(crate) async fn update(&mut self, client: &ApiClient, wait: Duration) -> Result<(), CliError> {
-        let start = Instant::now();
         loop {
             let id = &self.run.id;
-            match client.get(&format!("/api/v1/runs/{id}?after={}&wait={}ms", self.version, wait.as_millis())).await {
-                Err(CliError::NoAnswer(_)) if start.elapsed() < NODE_TIMEOUT => sleep(POLL_INTERVAL).await,
+            let path = format!("/api/v1/runs/{id}?after={}&wait={}ms", self.version, wait.as_millis());
+            match NODE_RETRIES.run(|| client.get(&path)).await {
                 Err(CliError::NoAnswer(error)) => {
                     return Err(CliError::ResultUnknown(format!(
                         "{error}; the run goes on: `hivemind runs show {id}` works on every node"

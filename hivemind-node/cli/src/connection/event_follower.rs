@@ -1,8 +1,10 @@
 //! Reconnects to a node, and follows its event streams across lost connections.
 
+use std::cell::Cell;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use hivemind_client::internal::RetryPolicy;
 use hivemind_client::{EventSource, ServerSentEvent};
 use hivemind_supervisor::Backoff;
 use serde::Deserialize;
@@ -16,7 +18,7 @@ use crate::terminal::printer::Printer;
 /// The delays before an event stream is opened again.
 const RECONNECT_DELAYS: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(2));
 
-/// Waits between attempts to reach a node, and reports each outage once.
+/// Waits before a subscription is opened again, and reports each outage once.
 pub(crate) struct Reconnection<'a> {
     printer: &'a Printer,
     delays: Backoff,
@@ -43,12 +45,37 @@ impl<'a> Reconnection<'a> {
     }
 }
 
+/// Takes a lost answer for an outage. Only for reads, and for the requests of a worker: their records come again after a timeout.
+pub(crate) fn as_outage(error: CliError) -> CliError {
+    match error {
+        CliError::ResultUnknown(reason) => CliError::NoAnswer(reason),
+        error => error,
+    }
+}
+
+/// Sends a request until the node answers it, and reports [an outage](as_outage) once.
+pub(crate) async fn until_answered<T>(
+    printer: &Printer,
+    delays: Backoff,
+    request: impl AsyncFn() -> Result<T, CliError>,
+) -> Result<T, CliError> {
+    let is_reported = Cell::new(false);
+    let attempt = || async {
+        let result = request().await.map_err(as_outage);
+        if let Err(CliError::NoAnswer(reason)) = &result
+            && !is_reported.replace(true)
+        {
+            printer.note(&format!("{reason}; reconnecting"));
+        }
+        result
+    };
+    RetryPolicy::UNTIL_ANSWERED.with_delays(delays).run(attempt).await
+}
+
 /// Waits until the node can answer for records. It may start at the same time as this command.
 pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
-    let mut reconnection = Reconnection::new(printer, RECONNECT_DELAYS);
-    while let Err(CliError::NoAnswer(reason)) = client.get::<IgnoredAny>("/api/v1/streams?consistency=local").await {
-        reconnection.wait(&reason).await;
-    }
+    // A refusal is an answer too. The command may not need the right for this request.
+    let _ = until_answered(printer, RECONNECT_DELAYS, async || client.get::<IgnoredAny>("/api/v1/streams?consistency=local").await).await;
 }
 
 /// Opens a stream of keys. If no voter answers, the node may have a copy of the table.

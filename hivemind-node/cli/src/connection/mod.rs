@@ -3,6 +3,8 @@
 pub(crate) mod client;
 mod credential_file;
 pub(crate) mod event_follower;
+mod failure;
+mod json;
 pub(crate) mod lite;
 pub(crate) mod pagination;
 pub(crate) mod server_address;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
+use hivemind_client::internal::resume_lock_request;
 use hivemind_client::{ClientError, Lock, LockRequest, Lost, routes};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::printable::Printable;
@@ -31,8 +32,6 @@ use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::{Printer, write_stderr};
 
-/// The pause after a failed request while the command waits.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The supervisor looks at the clock this often, because timers do not run while the machine sleeps.
 const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
 /// The time between SIGTERM and SIGKILL for programs that the command has left behind.
@@ -94,7 +93,7 @@ pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) 
 /// `None` without the right `read`, which a lock does not need. The holder then has the name of this machine.
 async fn name_of_node(client: &ApiClient) -> Result<Option<String>, CliError> {
     match client.get::<Status>(&routes::status()).await {
-        Err(CliError::Refused(_)) => Ok(None),
+        Err(CliError::Refused(_) | CliError::Denied(_)) => Ok(None),
         status => Ok(Some(status?.name)),
     }
 }
@@ -102,20 +101,16 @@ async fn name_of_node(client: &ApiClient) -> Result<Option<String>, CliError> {
 /// Without a deadline, it waits only if the first attempt finds another holder.
 async fn acquire(request: &LockRequest, deadline: Option<Time>, printer: &Printer) -> Result<Lock, ClientError> {
     let remaining = || deadline.map_or(Duration::MAX, |deadline| deadline.since(now()));
-    match request.clone().wait(Duration::ZERO).await {
-        Err(ClientError::LockHeld { name, holder, .. }) if !remaining().is_zero() => {
-            printer.note(&format!("waiting for the lock {name}, which {} has", Printable(&holder)));
-        }
-        Err(error) if error.is_temporary() && deadline.is_some() && !remaining().is_zero() => {}
+    let error = match request.clone().wait(Duration::ZERO).await {
+        Err(error) if !remaining().is_zero() => error,
         result => return result,
+    };
+    if let ClientError::LockHeld { name, holder, .. } = &error {
+        printer.note(&format!("waiting for the lock {name}, which {} has", Printable(holder)));
+    } else if !error.is_temporary() || deadline.is_none() {
+        return Err(error);
     }
-    loop {
-        match request.clone().wait(remaining()).await {
-            // The daemon restarts.
-            Err(ClientError::Unreachable { .. }) if !remaining().is_zero() => sleep(RETRY_DELAY).await,
-            result => return result,
-        }
-    }
+    resume_lock_request(request.clone().wait(remaining()), &error).await
 }
 
 /// Runs the command, and stops it if the lock is lost.

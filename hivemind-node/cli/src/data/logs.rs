@@ -15,7 +15,7 @@ use serde::Serialize;
 use tokio::time::sleep;
 
 use crate::connection::client::ApiClient;
-use crate::connection::event_follower::{Reconnection, wait_for_node};
+use crate::connection::event_follower::{until_answered, wait_for_node};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::{Printer, printable_bytes};
@@ -190,14 +190,17 @@ impl Log<'_> {
     }
 
     async fn follow(&self, mut position: String) -> Result<(), CliError> {
-        let mut reconnection = Reconnection::new(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY));
         loop {
-            match self.page(&mut position, "10s").await {
-                Ok((entries, _)) => {
-                    reconnection.connected();
+            let next_page = async || {
+                let mut next = position.clone();
+                let (entries, _) = self.page(&mut next, "10s").await?;
+                Ok((entries, next))
+            };
+            match until_answered(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY), next_page).await {
+                Ok((entries, next)) => {
+                    position = next;
                     self.print(entries)?;
                 }
-                Err(CliError::NoAnswer(reason)) => reconnection.wait(&reason).await,
                 Err(error) => match self.client.exists(&routes::stream(EVENTS)).await {
                     Ok(false) => sleep(RETRY_DELAY).await,
                     // The first message has just arrived.

@@ -219,6 +219,7 @@ impl Edited {
         }
         let written = self.write(client, Some(revision)).await.map_err(|error| match error {
             CliError::Refused(reason) => CliError::Refused(file.keep(&reason)),
+            CliError::Denied(reason) => CliError::Denied(file.keep(&reason)),
             CliError::NoAnswer(reason) => CliError::NoAnswer(file.keep(&reason)),
             CliError::ResultUnknown(reason) => CliError::ResultUnknown(format!("{reason}; your text is in {}", file.0.display())),
             error => error,

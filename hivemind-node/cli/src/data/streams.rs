@@ -148,7 +148,7 @@ async fn create(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is
     let body = StreamBody { table: is_table, ..limits.apply_to(StreamBody::default()) };
     let created: Stream = client.write_once(routes::stream(name).put().json(&body).if_revision(Some(0))).await?;
     limits.set_versions(client, name).await.inspect_err(|_| printer.note(&format!("{name} was created, but without --versions")))?;
-    let retention = retention(client, &created).await;
+    let retention = retention(client, &created, printer).await;
     printer.result(&created, |stream| format!("created {}, which {retention}\n", stream.name))
 }
 
@@ -157,7 +157,7 @@ async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, print
     limits.set_versions(client, name).await?;
     let body = limits.apply_to(StreamBody { table, keep_s, max_records, max_bytes });
     let changed: Stream = client.write_once(routes::stream(name).put().json(&body)).await?;
-    let retention = retention(client, &changed).await;
+    let retention = retention(client, &changed, printer).await;
     printer.result(&changed, |stream| format!("{} now {retention}\n", stream.name))
 }
 
@@ -187,10 +187,22 @@ impl StreamLimits {
     }
 }
 
+/// The versions that a table keeps of each key. A failure is only a note, because the command may have made its change.
+async fn kept_versions(client: &ApiClient, table: &str, printer: &Printer) -> Option<KeptVersions> {
+    match client.get(&routes::versions(table)).await {
+        Ok(kept) => Some(kept),
+        // Older clusters have no versions.
+        Err(CliError::Refused(_)) => None,
+        Err(error) => {
+            printer.note(&format!("cannot tell how many versions {table} keeps: {}", error.message().unwrap_or_default()));
+            None
+        }
+    }
+}
+
 /// What a stream keeps, as a clause.
-async fn retention(client: &ApiClient, stream: &Stream) -> String {
-    // Older clusters have no versions.
-    let kept = if stream.table { client.get::<KeptVersions>(&routes::versions(&stream.name)).await.ok() } else { None };
+async fn retention(client: &ApiClient, stream: &Stream, printer: &Printer) -> String {
+    let kept = if stream.table { kept_versions(client, &stream.name, printer).await } else { None };
     let versions = kept.filter(|kept| kept.versions > 0).map(|kept| format!(", and always the last {} of each key", kept.versions));
     let limits = [
         stream.keep_s.map(|seconds| format!("for {}", format_duration(std::time::Duration::from_secs(seconds)))),
@@ -222,7 +234,7 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Result<(), CliError> {
     let stream: Stream = client.get(&routes::stream(name)).await?;
     let consumers: Consumers = client.get(&routes::consumers(name)).await?;
-    let retention = retention(client, &stream).await;
+    let retention = retention(client, &stream, printer).await;
     let is_protected = match client.get::<LogProtection>(&routes::protection(name)).await {
         // Older clusters have no protected logs.
         Err(CliError::Refused(_)) => false,

@@ -273,7 +273,7 @@ impl Tokens {
                 Write::Create(mut options, end) => {
                     options.ttl_s = end.map(|end| seconds_until(end).clamp(1, MAX_LIFETIME.as_secs()));
                     match client.post(PATH, &options).await {
-                        Err(CliError::Refused(reason)) => {
+                        Err(CliError::Refused(reason) | CliError::Denied(reason)) => {
                             refusals.push(format!("cannot adopt the token {}: {reason}", options.label));
                             continue;
                         }

@@ -41,9 +41,10 @@ pub(super) async fn replace_hosts(settings: &NodeSettings, printer: &Printer) ->
 
 async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>, CliError> {
     wait_until_leader(node).await?;
-    let (view, mut hosts) = node.view().zip(node.admitted().await).ok_or_else(|| CliError::refused("the node has stopped; try again"))?;
-    let fixed_sites = node.query(|machine| machine.queries().fixed_sites()).await.ok().flatten().unwrap_or_default();
-    let ephemeral = node.query(|machine| machine.queries().ephemeral_hosts()).await.ok().flatten().unwrap_or_default();
+    let stopped = || CliError::refused("the node has stopped; try again");
+    let (view, mut hosts) = node.view().zip(node.admitted().await).ok_or_else(stopped)?;
+    let fixed_sites = node.query(|machine| machine.queries().fixed_sites()).await.map_err(|_| stopped())?.unwrap_or_default();
+    let ephemeral = node.query(|machine| machine.queries().ephemeral_hosts()).await.map_err(|_| stopped())?.unwrap_or_default();
     hosts.retain(|host| view.member(view.node).is_some_and(|own| own.key != host.key));
     hosts.sort_by(|one, other| one.info.name.cmp(&other.info.name));
     for some in hosts.chunks(AT_ONCE) {

@@ -31,7 +31,11 @@ pub(crate) async fn show_config(client: &ApiClient, host: &NodeName, printer: &P
     let path = format!("/api/v1/configs/{host}");
     let config: ConfigDetail = match client.get(&path).await {
         Err(error @ CliError::Refused(_)) if !printer.json => {
-            let last = client.get(&format!("{path}?down=true")).await.map_err(|_| error)?;
+            let last = match client.get(&format!("{path}?down=true")).await {
+                // Older nodes refuse the parameter.
+                Err(CliError::Refused(_)) => return Err(error),
+                last => last?,
+            };
             printer.note(&format!("{host} is down; this is its last config"));
             last
         }

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_core::ids::NodeName;
+use hivemind_core::printable::Printable;
 use hivemind_core::storage::Identity;
+use hivemind_core::wire::command::Refusal;
 use hivemind_daemon::joining::{Contacts, lacks_voter_role};
 use hivemind_daemon::roles::{HOST_ROLE, VOTER_ROLE};
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
@@ -75,13 +77,33 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         new_node = NewNode::prepare(&server.config, &node_args, &options, printer)?;
         answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
     }
-    answer.map_err(|error| match (CliError::from(error), &args.token_file) {
-        (CliError::Refused(reason), Some(file)) if reason.contains("token") => CliError::Refused(format!("{}: {reason}", file.display())),
-        (error, _) => error,
+    answer.map_err(|error| match &args.token_file {
+        Some(file) if needs_other_token(&error) => CliError::Refused(format!("{}: {}", file.display(), Printable(&error))),
+        _ => error.into(),
     })?;
     printer.note(&format!("the cluster admitted {}; it becomes a member when the daemon starts", new_node.settings().name));
     new_node.write_settings().await?;
     new_node.start(args.node.foreground, printer).await
+}
+
+/// Whether another join token can help.
+fn needs_other_token(error: &EnrollError) -> bool {
+    matches!(
+        error,
+        EnrollError::OtherCa { .. }
+            | EnrollError::Refused(
+                Refusal::NoSuchToken
+                    | Refusal::TokenExpired
+                    | Refusal::TokenUsedUp
+                    | Refusal::BadProof
+                    | Refusal::Revoked
+                    | Refusal::NotEnrolled
+                    | Refusal::EnrolledAs { .. }
+                    | Refusal::VoterNotAdmitted
+                    | Refusal::RoleNotAdmitted { .. }
+                    | Refusal::KindNotAdmitted { .. }
+            )
+    )
 }
 
 /// The settings files, with the options of `--set`.

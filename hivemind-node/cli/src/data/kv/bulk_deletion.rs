@@ -109,7 +109,7 @@ impl Table {
                     neighbors.note(printer);
                     return Ok(());
                 }
-                Err(CliError::Refused(_)) => {}
+                Err(CliError::Refused(_) | CliError::Denied(_)) => {}
                 Err(error) => return Err(error),
             }
         }

@@ -17,6 +17,7 @@ pub(crate) fn restore_key(record: &mut Record) {
 pub(super) fn with_written_key(error: CliError, key: &str) -> CliError {
     match error {
         CliError::Refused(message) => CliError::Refused(message.replace(&stored_key(key), key)),
+        CliError::Denied(message) => CliError::Denied(message.replace(&stored_key(key), key)),
         error => error,
     }
 }

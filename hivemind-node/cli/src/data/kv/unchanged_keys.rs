@@ -73,7 +73,7 @@ impl Table {
         let mut after = None;
         loop {
             let page: KeyEntries = match self.client.get_current_records(&all.clone().with_optional("after", after)).await {
-                Err(CliError::Refused(_)) => return Ok(present),
+                Err(CliError::Refused(_) | CliError::Denied(_)) => return Ok(present),
                 page => page?,
             };
             for entry in &page.records {
@@ -93,7 +93,7 @@ impl Table {
     pub(super) async fn renew_imported(&self, Renewal { key, revision }: Renewal) -> Result<(), CliError> {
         let lifetime = Duration::from_secs(key.record.ttl_s.unwrap_or_default());
         match self.renew(&key.record.subject, revision, lifetime).await {
-            Err(CliError::Refused(_)) => self.write_batch(vec![key]).await,
+            Err(CliError::Refused(_) | CliError::Denied(_)) => self.write_batch(vec![key]).await,
             renewed => renewed.map(drop),
         }
     }

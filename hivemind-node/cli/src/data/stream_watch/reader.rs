@@ -5,21 +5,22 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_api::model::{DeliveredRecord, ExtendBody, FetchBody, Fetched};
+use hivemind_client::internal::RetryPolicy;
 use hivemind_client::routes;
 use hivemind_core::regions::{Settlement, StreamName};
 use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::connection::client::{ApiClient, random_id};
-use crate::connection::event_follower::Reconnection;
+use crate::connection::event_follower::{as_outage, until_answered};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
 /// How long the node waits for records before it answers.
 const WAIT: &str = "10s";
 /// The time between attempts while the node does not answer.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(1));
 /// The maximum number of results in one request.
 const MAX_SETTLED: usize = 1_000;
 /// How long a reader that ends tries to send its last results.
@@ -54,21 +55,16 @@ impl<'a> Reader<'a> {
 
     /// Waits for up to `max` records. If this is cancelled, those on their way are delivered again after the timeout.
     pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
-        let mut reconnection = Reconnection::new(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY));
+        let path = routes::fetch(self.stream, self.consumer).with("wait", WAIT);
         let body = FetchBody { max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() };
         loop {
-            match self.client.post(&routes::fetch(self.stream, self.consumer).with("wait", WAIT), &body).await {
-                Ok(Fetched { mut records, gap }) => {
-                    reconnection.connected();
-                    self.note_gap(gap);
-                    // After an outage, a record can come again while this reader still has it.
-                    records.retain(|delivered| self.held.borrow_mut().insert(delivered.record.revision));
-                    if !records.is_empty() {
-                        return Ok(records);
-                    }
-                }
-                Err(CliError::NoAnswer(reason) | CliError::ResultUnknown(reason)) => reconnection.wait(&reason).await,
-                Err(error) => return Err(error),
+            let Fetched { mut records, gap } =
+                until_answered(self.printer, RETRY_DELAYS, async || self.client.post(&path, &body).await).await?;
+            self.note_gap(gap);
+            // After an outage, a record can come again while this reader still has it.
+            records.retain(|delivered| self.held.borrow_mut().insert(delivered.record.revision));
+            if !records.is_empty() {
+                return Ok(records);
             }
         }
     }
@@ -89,21 +85,17 @@ impl<'a> Reader<'a> {
 
     /// Sends results to the node, and keeps the other records from timing out. Returns only if the node refuses results.
     pub(super) async fn report(&self) -> CliError {
+        let policy = RetryPolicy::UNTIL_ANSWERED.with_delays(RETRY_DELAYS);
         let interval = self.ack_timeout / 3;
         let (mut next_extension, mut can_extend) = (Instant::now() + interval, true);
         loop {
             let _ = timeout_at(next_extension, self.has_settled.notified()).await;
-            match self.send_results().await {
-                Ok(()) => {}
-                Err(CliError::NoAnswer(_) | CliError::ResultUnknown(_)) => {
-                    sleep(RETRY_DELAY).await;
-                    self.has_settled.notify_one();
-                }
-                Err(error) => return error,
+            if let Err(refusal) = policy.run(|| async { self.send_results().await.map_err(as_outage) }).await {
+                return refusal;
             }
             if next_extension <= Instant::now() {
                 next_extension = Instant::now() + interval;
-                if can_extend && let Err(CliError::Refused(reason)) = self.extend().await {
+                if can_extend && let Err(CliError::Refused(reason) | CliError::Denied(reason)) = self.extend().await {
                     self.printer.note(&format!("records that take longer than the consumer's timeout are delivered again: {reason}"));
                     can_extend = false;
                 }

@@ -109,7 +109,7 @@ impl Follower {
             let has_worked = self.shared.lists.borrow().contains_key(&self.source);
             match error {
                 CliError::NoAnswer(reason) if !args.once => reconnection.wait(&reason).await,
-                CliError::Refused(reason) if has_worked && secret.is_some() && !args.once => {
+                CliError::Refused(reason) | CliError::Denied(reason) if has_worked && secret.is_some() && !args.once => {
                     printer.note(&format!("{reason}; waiting for a new secret in the credential file"));
                     if timeout(NEW_SECRET_TIMEOUT, self.wait_for_other_secret(secret)).await.is_err() {
                         return CliError::Refused(reason);

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use super::{CheckResult, fail, ok, warn};
 use crate::cluster::{grants, problems};
 use crate::connection::client::ApiClient;
+use crate::error::CliError;
 use crate::setup::installed_service::UNIT;
 use crate::setup::site_check::check_site;
 
@@ -24,9 +25,11 @@ pub(super) async fn check(settings: &NodeSettings, status: Option<&Status>) -> V
     if let Some(status) = status {
         checks.push(check_status(settings, status));
         checks.extend(status.problems.iter().map(|problem| warn("problem", problem.message.clone())));
-        let others = problems::reported_by_others(&ApiClient::for_socket(&settings.http.socket), status).await;
-        checks.extend(others.into_iter().map(|message| warn("problem", message)));
-        checks.extend(check_members(settings).await);
+        match problems::reported_by_others(&ApiClient::for_socket(&settings.http.socket), status).await {
+            Ok(others) => checks.extend(others.into_iter().map(|message| warn("problem", message))),
+            Err(error) => checks.push(unchecked("problem", &error)),
+        }
+        checks.push(check_members(settings).await);
         checks.extend(check_site(settings).await.map(|site| CheckResult {
             check: "site".into(),
             status: site.status,
@@ -79,12 +82,15 @@ fn check_status(settings: &NodeSettings, status: &Status) -> CheckResult {
 }
 
 /// Checks whether the daemon reaches all members.
-async fn check_members(settings: &NodeSettings) -> Option<CheckResult> {
-    let members: Members = ApiClient::for_socket(&settings.http.socket).get("/api/v1/members").await.ok()?;
+async fn check_members(settings: &NodeSettings) -> CheckResult {
+    let members: Members = match ApiClient::for_socket(&settings.http.socket).get("/api/v1/members").await {
+        Ok(members) => members,
+        Err(error) => return unchecked("members", &error),
+    };
     let unreachable: Vec<&str> =
         members.members.iter().filter(|member| member.state == MemberState::Unreachable).map(|member| member.name.as_str()).collect();
     let known = members.members.len();
-    Some(match unreachable.first() {
+    match unreachable.first() {
         None if members.members.iter().any(|member| member.state == MemberState::Unknown) => {
             warn("members", "the daemon does not know yet whether the members are reachable; check again later")
         }
@@ -93,12 +99,22 @@ async fn check_members(settings: &NodeSettings) -> Option<CheckResult> {
             let names = unreachable.iter().take(5).copied().collect::<Vec<_>>().join(", ");
             warn("members", format!("{} of {known} members are unreachable: {names}; see `hivemind history {first}`", unreachable.len()))
         }
-    })
+    }
+}
+
+/// The result of a check whose request has failed.
+fn unchecked(check: &'static str, error: &CliError) -> CheckResult {
+    warn(check, format!("cannot check this: {}", error.message().unwrap_or_default()))
 }
 
 /// Warns if the grants of the cluster are off.
 async fn check_grants(settings: &NodeSettings) -> Option<CheckResult> {
-    let GrantsSetting { enabled } = ApiClient::for_socket(&settings.http.socket).get("/api/v1/grants").await.ok()?;
+    let GrantsSetting { enabled } = match ApiClient::for_socket(&settings.http.socket).get("/api/v1/grants").await {
+        Ok(setting) => setting,
+        // Older nodes do not have the setting.
+        Err(CliError::Refused(_)) => return None,
+        Err(error) => return Some(unchecked("grants", &error)),
+    };
     (!enabled).then(|| warn("grants", format!("{}; to switch them on, run on a voter: hivemind grants on", grants::describe(enabled))))
 }
 
