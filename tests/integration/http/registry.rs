@@ -32,7 +32,7 @@ async fn a_service_is_deleted_only_with_the_expected_revision() {
     let forwarded = [("Forwarded", "for=192.0.2.1"), ("Authorization", "Bearer writer")];
     let listed = send_request(cluster.at, "GET", "/srv/dm", &forwarded, "").await;
     assert_eq!(listed.status, 200, "{}", listed.body);
-    assert!(!listed.body.contains("localhost"), "it means another machine there");
+    assert!(!listed.success().contains("localhost"), "it means another machine there");
     for (known, status) in [(old, 412), (new, 200)] {
         assert_eq!(send_request(cluster.at, "DELETE", "/srv/dm", &[("If-Match", &format!("\"{known}\""))], "").await.status, status);
     }
@@ -210,7 +210,7 @@ async fn a_service_has_its_hosts_until_their_lifetimes_end() {
     // Roles and operators see where a host was registered, clients do not.
     let record = get(at, "/api/v1/kv?table=registry&prefix=srv/dm/host1").await.json::<KeyPage>().records.remove(0);
     assert!(record.text.unwrap().contains(r#""@member":"voter1""#));
-    assert!(!get(at, "/srv/dm/host1").await.body.contains("@member"));
+    assert!(!get(at, "/srv/dm/host1").await.success().contains("@member"));
 
     assert!(send_request(at, "DELETE", "/srv/dm", &[], "").await.json::<Written>().revision > first);
     assert_eq!(get(at, "/srv/dm/host1").await.problem(), ApiErrorKind::NotFound);
@@ -278,7 +278,7 @@ async fn a_service_has_one_leader_at_a_time() {
     }
     // A host cannot claim to lead.
     let claim = host("host2").replace("}}", r#"},"master":true}"#);
-    assert!(!put(&cluster, "/srv/dm/host2", &claim).await.body.contains("master"));
+    assert!(!put(&cluster, "/srv/dm/host2", &claim).await.success().contains("master"));
     assert!(put(&cluster, "/srv/dm/host1", &host("host1")).await.json::<RegisteredHost>().master);
 
     let renewal = format!(r#"{{"name":"host1","token":{}}}"#, first.token);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use hivemind_test_support::blocking_http as http;
-use hivemind_test_support::dns::{resolve, resolve_until};
+use hivemind_test_support::dns::{resolve, resolve_until, try_resolve};
 use hivemind_test_support::lite::{Hosts, Lite, binary, examples, released};
 use rustix::process::Signal;
 use serde_json::Value;
@@ -110,7 +110,7 @@ fn a_restarted_dns_server_answers_on_the_same_address() {
     let server = lite.dns("dns1");
     let member = lite.row("members", "dns1")[1].clone();
     lite.type_and_expect("kill dns1", "killed dns1\n");
-    assert_ne!(resolve(server, "web1.node.hive A"), ["10.0.0.11"]);
+    assert_eq!(try_resolve(server, "web1.node.hive A"), None);
     assert_eq!(resolve(lite.dns("dns2"), "web1.node.hive A"), ["10.0.0.11"]);
     lite.type_and_expect("start dns1", &format!("started dns1, member {member}\n"));
     resolve_until(server, "web1.node.hive A", &["10.0.0.11"]);

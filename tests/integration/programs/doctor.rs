@@ -93,7 +93,7 @@ fn addresses_where_everybody_can_write_are_reported() {
     let warning = text.lines().find(|line| line.starts_with("warn") && line.contains("127.0.0.2")).unwrap_or_else(|| panic!("{text}"));
     assert!(warning.contains("change its records and the registry") && warning.contains("http.plaintext"), "{warning}");
     host.write_settings(&settings.replace("\"write\"", "\"none\""));
-    assert!(!host.hivemind(&["doctor"]).stdout.contains("everybody"));
+    assert!(!host.hivemind(&["doctor"]).report().contains("everybody"));
 }
 
 #[test]

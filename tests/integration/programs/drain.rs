@@ -32,7 +32,7 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
     let answers = |expected: &[&str]| {
         wait::until(
             || format!("{expected:?}, not {:?}", addresses(port, "shop.service.hive")),
-            || (addresses(port, "shop.service.hive") == expected).then_some(()),
+            || (addresses(port, "shop.service.hive")? == expected).then_some(()),
         );
     };
     // The DNS server and `explain` agree about a name that both hosts publish.
@@ -40,7 +40,7 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
         let explained = || voter.hivemind(&["explain", "www.hive"]).success();
         let agree =
             |text: String| text.lines().filter(|line| !line.contains("left out")).filter_map(address_in).eq(expected.iter().copied());
-        wait::until(explained, || (addresses(port, "www.hive") == expected && agree(explained())).then_some(()));
+        wait::until(explained, || (addresses(port, "www.hive")? == expected && agree(explained())).then_some(()));
     };
     shared_name(&["10.0.0.1", "10.0.0.2"]);
     answers(&["10.0.0.1", "10.0.0.2"]);
@@ -48,7 +48,7 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
     web1.hivemind(&["drain", "--reason", "new disk"]).success();
     answers(&["10.0.0.2"]);
     shared_name(&["10.0.0.2"]);
-    assert_eq!(addresses(port, "web1.node.hive"), ["10.0.0.1"], "people can still reach the host");
+    assert_eq!(addresses(port, "web1.node.hive").unwrap(), ["10.0.0.1"], "people can still reach the host");
     let explained = voter.hivemind(&["explain", "shop.service.hive"]).success();
     let line = |host: &str| explained.lines().find(|line| line.starts_with(host)).unwrap_or_default();
     assert!(line("web1").contains("left out: the host is drained (new disk)") && line("web2").ends_with("answered"), "{explained}");
@@ -61,7 +61,7 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
     daemon1.stop();
     answers(&["10.0.0.2"]);
     shared_name(&["10.0.0.2"]);
-    assert_eq!(addresses(port, "web1.node.hive"), ["10.0.0.1"], "only its daemon may restart");
+    assert_eq!(addresses(port, "web1.node.hive").unwrap(), ["10.0.0.1"], "only its daemon may restart");
     let members: Members = voter.hivemind(&["members", "--json"]).json();
     assert!(members.members.iter().any(|member| member.name == "web1" && !member.drained));
     let status: Status = voter.hivemind(&["status", "--json"]).json();

@@ -46,7 +46,7 @@ fn the_command_in_a_refusal_gives_a_host_the_missing_grant() {
 fn while_grants_are_off_a_host_may_do_everything_and_doctor_says_how_to_end_that() {
     let (voter, _daemon) = Host::first_voter();
     let warning = |host: &Host| {
-        let report = host.hivemind(&["doctor"]).stdout;
+        let report = host.hivemind(&["doctor"]).report();
         report.lines().find(|line| line.starts_with("warn  grants")).map(str::to_owned)
     };
     assert_eq!(warning(&voter), None);

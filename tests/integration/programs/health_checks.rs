@@ -28,7 +28,7 @@ fn an_instance_with_a_failing_check_leaves_the_answers_until_it_passes() {
     let answers = |expected: &[&str]| {
         wait::until(
             || format!("{expected:?}, not {:?}", addresses(port, "shop.service.hive")),
-            || (addresses(port, "shop.service.hive") == expected).then_some(()),
+            || (addresses(port, "shop.service.hive")? == expected).then_some(()),
         );
     };
     answers(&["10.0.0.1", "10.0.0.2"]);

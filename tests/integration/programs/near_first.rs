@@ -81,8 +81,11 @@ fn each_site_gets_its_own_instances_and_no_private_address_of_another() {
             fs::read_to_string(oslo.path("hosts")).unwrap_or_default(),
         ]
     };
-    until(|| format!("all have rome1: {:?}", read()), || read().iter().all(|text| text.contains("10.2.0.1")).then_some(()));
-    assert!(read().iter().all(|text| !text.contains("192.168.")), "{:?}", read());
+    let texts = until(
+        || format!("all have rome1: {:?}", read()),
+        || Some(read()).filter(|texts| texts.iter().all(|text| text.contains("10.2.0.1"))),
+    );
+    assert!(texts.iter().all(|text| !text.contains("192.168.")), "{texts:?}");
 
     for (name, is_near) in [("a", false), ("b", true)] {
         let route = format!("[[http]]\nnames = ['{name}.example.org']\nservice = 'web'\nnear = {is_near}\n");

@@ -27,7 +27,7 @@ fn a_wrong_host_file_is_shown_in_all_places_until_it_is_removed() {
     let outputs = || {
         let commands = [(&voter, &["problems"][..]), (&voter, &["history", "web1"]), (&web, &["status"]), (&web, &["doctor"])];
         let pages = ["/", "/api/v1/problems"].map(|path| get(&voter, path));
-        commands.map(|(host, command)| host.hivemind(command).stdout).into_iter().chain(pages).collect::<Vec<_>>()
+        commands.map(|(host, command)| host.hivemind(command).report()).into_iter().chain(pages).collect::<Vec<_>>()
     };
     for count in [1, 0] {
         let changed = if count == 1 { std::fs::write(&file, "prot = 81\n") } else { std::fs::remove_file(&file) };

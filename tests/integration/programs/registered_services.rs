@@ -18,7 +18,7 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
     dns.join(&["--roles", "host,dns_processor,observer", "--set", &setting, &token], "dns1").success();
     let dns_daemon = dns.start_daemon();
     let wait_for = |name: &str, expected: &[&str]| {
-        let is_answered = || (addresses(port, name) == expected).then_some(());
+        let is_answered = || (addresses(port, name)? == expected).then_some(());
         wait::until(|| format!("{name} has the addresses {expected:?}, not {:?}", addresses(port, name)), is_answered);
     };
     send(&voter, "PUT", "/srv/dm/host1", &instance("host1", "http://localhost:5432/"));
@@ -61,7 +61,10 @@ fn dns_voter() -> (Host, Process, u16) {
 }
 
 fn wait_for_address(port: u16, name: &str, expected: &str) {
-    wait::until(|| format!("{name} has the addresses {:?}", addresses(port, name)), || (addresses(port, name) == [expected]).then_some(()));
+    wait::until(
+        || format!("{name} has the addresses {:?}", addresses(port, name)),
+        || (addresses(port, name)? == [expected]).then_some(()),
+    );
 }
 
 /// Waits until a problem of the cluster contains a text, or until none does.

@@ -7,7 +7,7 @@ use hivemind_nginx::Nginx;
 use hivemind_node::{Node, NodeName, Role as _};
 use hivemind_observer::Observer;
 use hivemind_test_support::blocking_http;
-use hivemind_test_support::dns::{resolve, resolve_until};
+use hivemind_test_support::dns::{resolve, resolve_until, try_resolve};
 use hivemind_test_support::host::{Host, free_port, send};
 use hivemind_test_support::wait::until;
 use serde_json::{Value, json};
@@ -116,7 +116,7 @@ impl Site {
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
+    list.as_array().unwrap_or_else(|| panic!("not a list: {list}")).iter()
 }
 
 /// The sources whose ports are words of a text.
@@ -128,46 +128,46 @@ fn sources_in(text: &str) -> Vec<Source> {
 }
 
 /// The served instances of a service, as a text with their ports. A reader also asks for the options that it can see.
-type Reader = fn(&Site, &Node, &str) -> String;
+/// `None` if its request fails.
+type Reader = fn(&Site, &Node, &str) -> Option<String>;
 
 const READERS: [(&str, Reader); 7] = [
     ("DNS", |site, _, name| {
-        resolve(site.dns, &format!("v1.2.{name}.service.hive SRV")).into_iter().filter(|srv| srv.starts_with("1 3 ")).collect()
+        let records = try_resolve(site.dns, &format!("v1.2.{name}.service.hive SRV"))?;
+        Some(records.into_iter().filter(|srv| srv.starts_with("1 3 ")).collect())
     }),
     ("nginx", |_, proxy, name| {
-        let instances = proxy.handle().view().map(|view| Nginx.desired(&view).data().instances).unwrap_or_default();
-        instances
-            .iter()
-            .filter(|one| *one.service == name.replace('_', "-") && one.weight == 3)
-            .map(|one| format!("{} ", one.address))
-            .collect()
+        let view = proxy.handle().view()?;
+        let instances = Nginx.desired(&view).data().instances;
+        let served = instances.iter().filter(|one| *one.service == name.replace('_', "-") && one.weight == 3);
+        Some(served.map(|one| format!("{} ", one.address)).collect())
     }),
     ("the console", |site, _, name| {
-        site.listed(name)
-            .iter()
-            .filter(|one| one["served"] == true && one["meta"]["team"] == "a")
-            .map(|one| one["address"].to_string())
-            .collect()
+        let served = site.listed(name).into_iter().filter(|one| one["served"] == true && one["meta"]["team"] == "a");
+        Some(served.map(|one| one["address"].to_string()).collect())
     }),
     ("Consul", |site, _, name| {
-        let found: Value = blocking_http::json(site.consul, &format!("/v1/health/service/{name}?passing&tag=v1.2")).unwrap_or_default();
-        items(&found).filter(|one| one["Service"]["Meta"]["team"] == "a").map(|one| format!("{} ", one["Service"]["Port"])).collect()
+        let found: Value = blocking_http::json(site.consul, &format!("/v1/health/service/{name}?passing&tag=v1.2"))?;
+        Some(items(&found).filter(|one| one["Service"]["Meta"]["team"] == "a").map(|one| format!("{} ", one["Service"]["Port"])).collect())
     }),
     ("a template", |site, _, name| {
         let template = "served: {% for one in service('NAME', 'v1.2') if one.meta.team == 'a' %}{{ one.address }} {% endfor %}";
         fs::write(site.host.path("template"), template.replace("NAME", name)).unwrap();
-        site.run(&format!("watch --once --template {}", site.host.path("template").display()))
+        Some(site.run(&format!("watch --once --template {}", site.host.path("template").display())))
     }),
     ("explain", |site, _, name| {
-        site.run(&format!("explain v1.2.{name}.service.hive")).lines().filter(|line| line.contains("answered")).collect()
+        Some(site.run(&format!("explain v1.2.{name}.service.hive")).lines().filter(|line| line.contains("answered")).collect())
     }),
     ("the list", |site, _, name| {
-        run(&site.host, &format!("services {name}")).stdout.lines().filter(|line| line.contains(" yes")).collect()
+        let output = run(&site.host, &format!("services {name}"));
+        // The tool refuses the name of a service without instances.
+        let has_answered = output.status == 0 || (output.status == 1 && site.listed(name).is_empty());
+        has_answered.then(|| output.stdout.lines().filter(|line| line.contains(" yes")).collect())
     }),
 ];
 
-fn wait_for(reader: &str, name: &str, expected: &[Source], read: impl Fn() -> String) {
-    until(|| format!("{reader} has {expected:?} for {name}, not: {}", read()), || (sources_in(&read()) == expected).then_some(()));
+fn wait_for(reader: &str, name: &str, expected: &[Source], read: impl Fn() -> Option<String>) {
+    until(|| format!("{reader} has {expected:?} for {name}, not: {:?}", read()), || read().filter(|text| sources_in(text) == expected));
 }
 
 #[test]
@@ -208,14 +208,14 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
     for_each_name("service drain NAME --reason deployment");
     expect(&READERS, &|_, _| false);
     for (name, sources) in &services {
-        wait_for("the timeline", name, sources, || site.run(&format!("timeline --kind drain --service {name}")));
+        wait_for("the timeline", name, sources, || Some(site.run(&format!("timeline --kind drain --service {name}"))));
         let has_labels = |target: &&Value| {
             let label = |label: &str| target["labels"][format!("__meta_hivemind_{label}")].as_str().unwrap();
             label("written_name") == name && label("tags").contains(",v1.2,") && label("metadata_team") == "a"
         };
         let targets =
             || items(&site.get("/api/v1/prometheus/services")).filter(has_labels).map(|target| target["targets"].to_string()).collect();
-        wait_for("Prometheus", name, sources, targets);
+        wait_for("Prometheus", name, sources, || Some(targets()));
     }
 
     // Registrations, drains and reports survive a crash. An id selects one instance of the mixture.

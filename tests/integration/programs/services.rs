@@ -35,7 +35,7 @@ fn a_registered_service_is_answered_until_it_is_drained_or_removed() {
     let answers = |expected: &[&str]| {
         wait::until(
             || format!("{expected:?}, not {:?}", addresses(port, "web.service.hive")),
-            || (addresses(port, "web.service.hive") == expected).then_some(()),
+            || (addresses(port, "web.service.hive")? == expected).then_some(()),
         );
     };
     assert!(host.hivemind(&["service", "add", "web", "--port", "8080", "--tag", "v2"]).success().starts_with("registered web:8080;"));

@@ -24,6 +24,12 @@ impl CommandOutput {
         self.stdout
     }
 
+    /// Standard output of a command whose status 1 means that it has findings, such as `doctor`. Panics if it has printed no report.
+    pub fn report(self) -> String {
+        assert!(self.status == 0 || (self.status == 1 && !self.stdout.is_empty()), "{self:?}");
+        self.stdout
+    }
+
     /// Standard output, parsed as JSON. Panics if the command failed.
     pub fn json<T: DeserializeOwned>(self) -> T {
         let text = self.success();

@@ -32,20 +32,26 @@ pub fn response(server: SocketAddr, query: &str) -> (String, Vec<String>) {
     (message.header().rcode().to_string(), answers)
 }
 
-/// The answers of [`response`].
+/// The answers of [`response`]. `None` if the server fails or does not answer, which is not the same as a name without records.
+pub fn try_resolve(server: SocketAddr, query: &str) -> Option<Vec<String>> {
+    let (code, answers) = response(server, query);
+    matches!(code.as_str(), "NOERROR" | "NXDOMAIN").then_some(answers)
+}
+
+/// Like [`try_resolve`]. Panics if the query fails.
 pub fn resolve(server: SocketAddr, query: &str) -> Vec<String> {
-    response(server, query).1
+    try_resolve(server, query).unwrap_or_else(|| panic!("`{query}` has failed; now it returns {:?}", response(server, query)))
 }
 
 /// Repeats a query until it has these answers.
 pub fn resolve_until(server: SocketAddr, query: &str, answers: &[&str]) {
-    let description = || format!("`{query}` returns {answers:?}, not {:?}", resolve(server, query));
-    until(description, || (resolve(server, query) == answers).then_some(()));
+    let description = || format!("`{query}` returns {answers:?}, not {:?}", response(server, query));
+    until(description, || try_resolve(server, query).filter(|found| found == answers));
 }
 
-/// The IPv4 addresses of a name, from a server on loopback.
-pub fn addresses(port: u16, name: &str) -> Vec<String> {
-    resolve((Ipv4Addr::LOCALHOST, port).into(), &format!("{name} A"))
+/// The IPv4 addresses of a name, from a server on loopback. `None` if the query fails.
+pub fn addresses(port: u16, name: &str) -> Option<Vec<String>> {
+    try_resolve((Ipv4Addr::LOCALHOST, port).into(), &format!("{name} A"))
 }
 
 /// The response code and the TXT records of a name, from a server on loopback.

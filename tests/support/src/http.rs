@@ -36,6 +36,12 @@ impl HttpResponse {
         self.headers.iter().find(|(header, _)| header == name).map(|(_, value)| value.as_str())
     }
 
+    /// The body. Panics if the request has failed.
+    pub fn success(&self) -> &str {
+        assert_eq!(self.status / 100, 2, "{self:?}");
+        &self.body
+    }
+
     /// The decoded JSON body. Panics if the status is not 200.
     pub fn json<T: DeserializeOwned>(&self) -> T {
         assert_eq!((self.status, self.header("content-type")), (200, Some("application/json")), "{self:?}");

@@ -86,9 +86,9 @@ async fn the_query_leaves_the_record_of_a_hook_when_no_older_node_can_deliver_it
     let mut site = Site::start(&["--hold-features"]);
     let mut receiver = Receiver::start(|_| Some("HTTP/1.1 204 No Content\r\n\r\n".to_owned())).await;
     site.fill_registry(&format!("http://{}/?{MARKER}", receiver.at));
-    let table = || blocking_http::get(site.at, "/api/v1/kv?table=registry").unwrap();
+    let table = || blocking_http::json::<serde_json::Value>(site.at, "/api/v1/kv?table=registry").unwrap().to_string();
     assert!(table().contains(MARKER));
-    assert!(!site.send_as(None, "GET", "/app/dm/web-hooks", "").await.body.contains(MARKER));
+    assert!(!site.send_as(None, "GET", "/app/dm/web-hooks", "").await.success().contains(MARKER));
     for feature in ["records-2", "sessions", "records-3"] {
         site.tool(&format!("features release {feature}"));
         site.tool(&format!("features enable {feature}"));
