@@ -78,10 +78,12 @@ fn upgrade_and_go_back(release: &str) -> Result<()> {
             load.wait_for_progress()
         })
     })?;
+    let new_backup = backup.path().join("new-backup").display().to_string();
+    cluster.hosts[FIRST].run_cli(&["backup", &new_backup])?;
     // Without a new feature, the old programs may continue.
     if !added.is_empty() {
         cluster.check_refusals(&old, &new)?;
-        println!("the old programs refuse the data folders, a backup and the cluster");
+        println!("the old programs refuse the data folders and the cluster");
     }
     println!("all {} acknowledged writes are there", load.verify_writes()?);
     cluster.hosts[1..].iter().try_for_each(|voter| content.check_on(voter))?;
@@ -90,6 +92,25 @@ fn upgrade_and_go_back(release: &str) -> Result<()> {
     drop(cluster);
     restore_backup(&new, &old_backup, &content)?;
     println!("so has a voter that was restored from the old backup");
+    if !added.is_empty() {
+        check_backup_is_refused(&old, &new_backup)?;
+        println!("the old programs refuse the new backup");
+    }
+    Ok(())
+}
+
+/// Checks that the old programs refuse a backup with enabled features. Its cluster must be down, or `restore` refuses for that reason.
+fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
+    let restore = || Host::restore(old, "eu4", backup, &[]).map(drop).map_err(|error| error.to_string());
+    let mut restored = restore();
+    // f1457315 checks the length before the version, and files of records follow that length. Without them, it sees the version.
+    if let Some(length) = restored.as_ref().err().and_then(|error| error.split_once(" instead of ")?.1.split_once(';')?.0.parse().ok()) {
+        std::fs::File::options().write(true).open(backup)?.set_len(length)?;
+        restored = restore();
+    }
+    // A release that knows all formats in the backup reads it, and then finds the feature that it lacks.
+    let is_too_new = |error: &String| error.contains("a newer version") || error.contains(LACKS_FEATURES);
+    ensure!(restored.as_ref().is_err_and(is_too_new), "the old `restore` gives {restored:?}");
     Ok(())
 }
 
@@ -256,7 +277,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Checks that the old programs refuse everything of a cluster with enabled features, and that the new ones continue afterwards.
+    /// Checks that the old programs refuse a cluster with enabled features and its folders, and that the new ones continue afterwards.
     fn check_refusals(&mut self, old: &Programs, new: &Programs) -> Result<()> {
         let refuses = |host: &mut Host, reason: &str| {
             host.install(old);
@@ -269,19 +290,6 @@ impl Cluster {
             host.wait_until_ready();
             Ok(())
         };
-        let backup = self.hosts[FIRST].path("backup").display().to_string();
-        self.hosts[FIRST].run_cli(&["backup", &backup])?;
-        let restore = || Host::restore(old, "eu4", &backup, &[]).map(drop).map_err(|error| error.to_string());
-        let mut restored = restore();
-        // f1457315 checks the length before the version, and files of records follow that length. Without them, it sees the version.
-        if let Some(length) = restored.as_ref().err().and_then(|error| error.split_once(" instead of ")?.1.split_once(';')?.0.parse().ok())
-        {
-            std::fs::File::options().write(true).open(&backup)?.set_len(length)?;
-            restored = restore();
-        }
-        // A release that knows all formats in the backup reads it, and then finds the feature that it lacks.
-        let is_too_new = |error: &String| error.contains("a newer version") || error.contains(LACKS_FEATURES);
-        ensure!(restored.as_ref().is_err_and(is_too_new), "the old `restore` gives {restored:?}");
         let token = self.hosts[FIRST].run_cli(&["token", "create"])?;
         refuses(&mut Host::join(old, "web2", &token, false)?, LACKS_FEATURES)?;
         for host in &mut self.hosts[..2] {
