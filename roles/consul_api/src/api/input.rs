@@ -13,7 +13,6 @@ use serde_json::{Map, Value};
 use super::fields::{decode, is_named, is_zero};
 use super::reply::Refusal;
 use super::request::{Request, parameters};
-use super::routes::Route;
 
 /// The parameters that count on all routes.
 const COMMON: &[&str] = &["dc", "token", "ns", "partition", "peer", "stale", "consistent", "cached"];
@@ -174,6 +173,14 @@ fn overruled_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
     set.map(|(name, _)| name.as_str()).filter(is_overruled)
 }
 
+/// The input that a route takes.
+pub(super) struct Expected {
+    pub(super) parameters: &'static [&'static str],
+    pub(super) body: Body,
+    /// Whether the route refuses other input instead of ignoring it.
+    pub(super) is_strict: bool,
+}
+
 /// The parameters and fields of a request that have no effect.
 pub(super) struct Ignored {
     names: BTreeSet<String>,
@@ -182,15 +189,15 @@ pub(super) struct Ignored {
 
 impl Ignored {
     /// Fails if it could do harm to ignore a part of the request.
-    pub(super) fn of(route: &Route, request: &Request<'_>) -> Result<Self, Refusal> {
-        let mut ignored = Ignored { names: BTreeSet::new(), refuses_unknown: route.is_strict };
+    pub(super) fn of(expected: &Expected, request: &Request<'_>) -> Result<Self, Refusal> {
+        let mut ignored = Ignored { names: BTreeSet::new(), refuses_unknown: expected.is_strict };
         for (name, _) in parameters(request.head) {
-            ignored.check_parameter(route, &name)?;
+            ignored.check_parameter(expected, &name)?;
         }
         if let Err(error) = idempotency_key(&request.head.headers) {
             ignored.add_unknown("Idempotency-Key", || error.to_string())?;
         }
-        match route.body {
+        match expected.body {
             Body::Json(shape) => ignored.check_value(shape, &decode(&request.body)?)?,
             Body::None if !decode(&request.body).is_ok_and(|value| is_zero(&value)) => ignored.add("body"),
             Body::None | Body::Value => {}
@@ -210,8 +217,8 @@ impl Ignored {
         Ok(())
     }
 
-    fn check_parameter(&mut self, route: &Route, name: &str) -> Result<(), Refusal> {
-        if route.parameters().contains(&name) || COMMON.contains(&name) {
+    fn check_parameter(&mut self, expected: &Expected, name: &str) -> Result<(), Refusal> {
+        if expected.parameters.contains(&name) || COMMON.contains(&name) {
             return Ok(());
         }
         if OPTIONS.contains(&name) {

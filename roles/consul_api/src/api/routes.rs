@@ -19,8 +19,8 @@ pub struct Route {
     method: &'static str,
     path: &'static str,
     parameters: &'static [&'static str],
-    pub(super) body: Body,
-    pub(super) is_strict: bool,
+    body: Body,
+    is_strict: bool,
     pub(super) handler: Handler,
 }
 
@@ -47,6 +47,10 @@ impl Route {
     /// Refuses unknown input. With a misspelled `ServiceID`, for example, a write to the catalog would concern the whole node.
     const fn strict(self) -> Self {
         Route { is_strict: true, ..self }
+    }
+
+    pub(super) fn expected_input(&self) -> input::Expected {
+        input::Expected { parameters: self.parameters, body: self.body, is_strict: self.is_strict }
     }
 
     /// The value of the parameter in `path`. `None` if that is the path of another route.
