@@ -3,8 +3,10 @@
 import multiprocessing
 import threading
 
+import httpx
 import pytest
-from hivemind_client import Client, Denied, NotFound, Unreachable
+from hivemind_client import Client, Denied, LostRecords, NotFound, Unavailable, Unreachable
+from hivemind_client._errors import error_of
 
 from harness import free_port, three_voters, until
 
@@ -119,3 +121,10 @@ def test_a_busy_table_with_a_short_history_can_be_listed(cluster, endpoints):
         finally:
             done.set()
             writer.join()
+
+
+@pytest.mark.parametrize(("kind", "is_lost"), [("lost-records", True), ("unavailable", False)])
+def test_python_tells_lost_records_by_their_problem_type(kind: str, is_lost: bool) -> None:
+    error = error_of(httpx.Response(503, json={"type": f"urn:hivemind:problem:{kind}", "detail": "damaged records: salvage"}))
+    assert isinstance(error, Unavailable)
+    assert isinstance(error, LostRecords) == is_lost

@@ -1,7 +1,7 @@
 """Keys, locks, streams and services of a hivemind cluster. Start at `Client`."""
 
 from ._client import Client
-from ._errors import Conflict, Denied, Error, LockHeld, LockLost, NotFound, OutcomeUnknown, TooLarge, Unavailable, Unreachable
+from ._errors import Conflict, Denied, Error, LockHeld, LockLost, LostRecords, NotFound, OutcomeUnknown, TooLarge, Unavailable, Unreachable
 from ._lock import Lock
 from ._records import Record
 from ._registration import Registration
@@ -15,6 +15,7 @@ __all__ = [
     "Lock",
     "LockHeld",
     "LockLost",
+    "LostRecords",
     "NotFound",
     "OutcomeUnknown",
     "Record",

@@ -29,6 +29,10 @@ class Unreachable(Unavailable):
     """No endpoint answers."""
 
 
+class LostRecords(Unavailable):
+    """The request needs records that no voter can read. It can succeed after an operator has salvaged them."""
+
+
 class OutcomeUnknown(Error):
     """The change may have been made, or may still be made."""
 
@@ -81,8 +85,7 @@ def error_of(response: httpx.Response) -> Error | None:
     try:
         problem = response.json()
         _, kind = problem["type"].split("urn:hivemind:problem:")
-        return _BY_STATUS.get(response.status_code, Error)(
-            problem["detail"], kind, key=problem.get("subject"), revision=problem.get("revision")
-        )
+        error = LostRecords if kind == "lost-records" else _BY_STATUS.get(response.status_code, Error)
+        return error(problem["detail"], kind, key=problem.get("subject"), revision=problem.get("revision"))
     except (ValueError, LookupError, TypeError, AttributeError):
         return None
