@@ -38,13 +38,45 @@ pub use region::fuzzing;
 pub use region::state::RegionState;
 pub use region::table_copy::TableCopy;
 pub use region::{query_queue, replicated_data};
-pub use request::command::{RegionCommand, RegionResult};
-pub use request::error::RegionError;
-pub use request::query::{RegionAnswer, RegionQuery};
+pub use request::access;
+pub use request::released::command::{RegionCommand, RegionResult};
+pub use request::released::error::RegionError;
+pub use request::released::query::{RegionAnswer, RegionQuery};
 pub use request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
-pub use request::{access, later};
 pub use state::run_table::RunTable;
 pub use state::snapshot::{VERSION as SNAPSHOT_VERSION, files_of_snapshot};
+
+#[doc(hidden)]
+pub mod internal {
+    //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
+
+    pub use crate::region::table_copy::answer_from_copy;
+    pub use crate::request::{
+        Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry, Readiness, Refusal, Reply, Request, Rules,
+        Written, wire,
+    };
+
+    /// A struct for each request to a region.
+    pub mod requests {
+        pub use crate::request::operations::*;
+        pub use crate::request::queries::*;
+    }
+
+    /// Conversions for the modules `released` of other crates.
+    pub mod released {
+        pub use crate::request::released::{
+            first_command, first_query, from_answer, from_later_answer, from_result, later_query, to_answer, to_error, to_later_answer,
+            to_result,
+        };
+    }
+}
+
+pub mod later {
+    //! The commands and queries that were added after the first release, and their encoding. All need the feature `records-2`.
+
+    pub use crate::region::released::refusal_of_long_subject;
+    pub use crate::request::released::later::*;
+}
 
 pub mod store {
     //! The files in which a region keeps its records. A file never changes, and its hash is its name.

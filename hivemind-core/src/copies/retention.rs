@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_records::internal::{Query, wire};
+
 use super::set_aside::{CopyLabel, Place, SetAsideCopy};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
@@ -11,10 +13,9 @@ use crate::ids::{GroupId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::own_membership::Phase;
 use crate::raft::SnapshotEncoder;
-use crate::regions::{GLOBAL, Region, RegionQuery};
+use crate::regions::{GLOBAL, Region};
 use crate::storage::{RaftWrite, Write};
 use crate::time::Timestamp;
-use crate::wire::codec;
 use crate::wire::recovery::Recovery;
 use crate::wire::region::RegionName;
 
@@ -172,7 +173,7 @@ impl RegionCopies {
         for group in groups {
             if self.replicas.asked.insert(group) {
                 let request = RequestId(FIRST_REQUEST + u64::from(group.0));
-                let query = codec::encode(&RegionQuery::Streams);
+                let query = wire::encode_query(&Query::Streams {});
                 host.groups.query(request, group, query.into(), true, &mut host.ctx);
             }
         }

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use hivemind_api::model::ExtendBody;
-use hivemind_records::later::LaterCommand;
-use hivemind_records::{
-    ConsumerScan, Delivery, Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, Settlement, StreamName, Subject,
-};
+use hivemind_records::internal::{Fetched, Query, requests};
+use hivemind_records::{ConsumerScan, Delivery, Record, Revision, Settlement, StreamName, Subject};
 use tokio::time::Instant;
 
+use super::sending::Requests as _;
 use super::{Access, ClientError, Consistency, HttpClient, RegionClient, routes};
 
 /// A reader of a consumer.
@@ -26,15 +25,6 @@ pub struct ConsumerReader {
     had_gap: bool,
     /// Whether the last fetch got as many records as it asked for, so that more probably wait.
     is_behind: bool,
-}
-
-/// What a fetch through a node returns.
-struct Fetched {
-    deliveries: Vec<Delivery>,
-    /// In the order of the deliveries. Some or all may be missing.
-    records: Vec<Arc<Record>>,
-    /// The timeout of the consumer in milliseconds.
-    timeout_ms: u64,
 }
 
 impl ConsumerReader {
@@ -79,13 +69,13 @@ impl ConsumerReader {
                 .await
                 .map(drop);
         }
-        let command = LaterCommand::Extend {
+        let command = requests::Extend {
             stream: self.stream.clone(),
             consumer: self.consumer.clone(),
             reader: self.full_name(),
             revisions: revisions.to_vec(),
         };
-        self.client.key_client()?.propose(&command).await.map(drop)
+        self.client.propose_patiently(command).await
     }
 
     fn full_name(&self) -> Arc<str> {
@@ -102,34 +92,31 @@ impl ConsumerReader {
 
     /// Settles records, and gets new ones.
     async fn fetch_through_node(&mut self, max: u16) -> Result<Fetched, ClientError> {
-        let Access::Node(node) = &self.client.access else { return Err(ClientError::Unsupported) };
-        let command = RegionCommand::Fetch {
+        let command = requests::Fetch {
             stream: self.stream.clone(),
             consumer: self.consumer.clone(),
             reader: self.full_name(),
             settled: self.settled.clone(),
             max,
+            with_records: true,
         };
-        match node.fetch(&self.client, &command).await? {
-            (RegionResult::Fetched { deliveries, has_gap, timeout_ms }, records) => {
-                self.settled.clear();
-                self.has_gap |= has_gap;
-                self.is_behind = if max == 0 { self.is_behind } else { deliveries.len() == usize::from(max) };
-                Ok(Fetched { deliveries, records, timeout_ms })
-            }
-            (RegionResult::Refused(error), _) => Err(error.into()),
-            _ => Err(ClientError::Unsupported),
+        let fetched = self.client.propose(command).await?;
+        self.settled.clear();
+        self.has_gap |= fetched.has_gap;
+        if max > 0 {
+            self.is_behind = fetched.deliveries.len() == usize::from(max);
         }
+        Ok(fetched)
     }
 
     /// Reads the records of deliveries that came without them.
     async fn read_records(&mut self, deliveries: &[Delivery]) -> Result<Vec<Arc<Record>>, ClientError> {
         let revisions = deliveries.iter().map(|delivery| delivery.revision).collect();
-        let query = RegionQuery::Exact { stream: self.stream.clone(), revisions };
+        let query = Query::Exact { stream: self.stream.clone(), revisions };
         // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
-        let mut found = self.client.records(&query, Consistency::Stale).await;
+        let mut found = self.client.page(&query, Consistency::Stale).await;
         if found.as_ref().is_ok_and(|found| found.records.len() < deliveries.len()) {
-            found = self.client.records(&query, Consistency::Latest).await;
+            found = self.client.page(&query, Consistency::Latest).await;
         }
         if found.is_err() {
             // The next request returns them, so that other readers do not have to wait for the timeout.
@@ -147,7 +134,7 @@ impl ConsumerReader {
             return self.fetch_over_http(&http.clone(), max, false).await;
         }
         let start = Instant::now();
-        let Fetched { deliveries, records: mut found, timeout_ms } = self.fetch_through_node(max).await?;
+        let Fetched { deliveries, records: mut found, timeout_ms, .. } = self.fetch_through_node(max).await?;
         if deliveries.is_empty() {
             return Ok(Vec::new());
         }
@@ -194,14 +181,11 @@ impl ConsumerReader {
     /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are settled. Another reader may get it too.
     pub async fn ready_with_next(&mut self) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
         let (stream, consumer) = (self.stream.clone(), self.consumer.clone());
-        let query = RegionQuery::ConsumerReady { stream, consumer, scan: self.scan.clone() };
-        match self.client.ask(&query, Consistency::Stale).await? {
-            RegionAnswer::Ready { has_records, scan, next, had_gap } => {
-                (self.scan, self.had_gap) = (scan, had_gap);
-                Ok((has_records, next))
-            }
-            _ => Err(ClientError::Unsupported),
-        }
+        let query = requests::ConsumerReady { stream, consumer, scan: self.scan.clone() };
+        let readiness = self.client.read(query, Consistency::Stale).await?;
+        self.scan = readiness.scan;
+        self.had_gap = readiness.had_gap;
+        Ok((readiness.has_records, readiness.next))
     }
 
     /// Waits for the next records, at most `max`. Each must be settled before the consumer's timeout, otherwise another reader gets it. If this

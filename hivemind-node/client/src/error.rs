@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
 use hivemind_records::access::AccessError;
+use hivemind_records::internal::{Refusal, released};
 use hivemind_records::{RegionError, RunError, StreamNameError, SubjectError};
 use thiserror::Error;
 
@@ -159,24 +160,8 @@ impl ClientError {
     /// # }
     /// ```
     pub fn kind(&self) -> ApiErrorKind {
-        if self.is_about_lost_records() {
-            return ApiErrorKind::Unavailable;
-        }
         match self {
-            ClientError::Refused(refused) => match refused {
-                RegionError::NoSuchStream { .. } | RegionError::NoSuchConsumer { .. } => ApiErrorKind::NotFound,
-                RegionError::StreamExists { .. } | RegionError::Conflict { .. } => ApiErrorKind::Changed,
-                RegionError::OtherKind | RegionError::NotATable { .. } | RegionError::TooMany { .. } => ApiErrorKind::Conflict,
-                RegionError::InvalidSubject { .. } if refused.is_denial() => ApiErrorKind::Forbidden,
-                RegionError::InvalidSubject { .. } => ApiErrorKind::BadRequest,
-                RegionError::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
-                RegionError::TooLarge { .. } | RegionError::InvalidDeletion | RegionError::Empty => ApiErrorKind::BadBody,
-                RegionError::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
-                RegionError::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
-                RegionError::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
-                RegionError::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,
-                RegionError::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => ApiErrorKind::Forbidden,
-            },
+            ClientError::Refused(refused) => kind_of(&refused.clone().into()),
             ClientError::Name(_) | ClientError::Subject(_) => ApiErrorKind::BadRequest,
             ClientError::Full { .. } | ClientError::NoDiskSpace | ClientError::Unsupported => ApiErrorKind::Conflict,
             ClientError::Busy => ApiErrorKind::TooMany,
@@ -191,6 +176,7 @@ impl ClientError {
             // Waiting does not help, so this must not look like a missing quorum.
             ClientError::OnOtherShip { .. } => ApiErrorKind::Conflict,
             ClientError::Unreachable { .. } => ApiErrorKind::Unavailable,
+            ClientError::Rejected(problem) if problem.is_about_lost_records() => ApiErrorKind::Unavailable,
             // A later version has sent the problem.
             ClientError::Rejected(problem) => problem.error_kind().unwrap_or(ApiErrorKind::Conflict),
         }
@@ -231,5 +217,65 @@ impl ClientError {
             ClientError::Rejected(problem) => problem.is_about_lost_records(),
             _ => false,
         }
+    }
+}
+
+fn kind_of(refusal: &Refusal) -> ApiErrorKind {
+    match refusal {
+        Refusal::NoSuchStream { .. } | Refusal::NoSuchConsumer { .. } => ApiErrorKind::NotFound,
+        Refusal::StreamExists { .. } | Refusal::Conflict { .. } => ApiErrorKind::Changed,
+        Refusal::OtherKind | Refusal::NotATable { .. } | Refusal::TooMany { .. } => ApiErrorKind::Conflict,
+        Refusal::LostRecords(_) => ApiErrorKind::Unavailable,
+        Refusal::Forbidden(_) => ApiErrorKind::Forbidden,
+        Refusal::InvalidSubject { .. } => ApiErrorKind::BadRequest,
+        Refusal::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
+        Refusal::TooLarge { .. } | Refusal::InvalidDeletion | Refusal::Empty => ApiErrorKind::BadBody,
+        Refusal::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
+        Refusal::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
+        Refusal::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
+        Refusal::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,
+        Refusal::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => ApiErrorKind::Forbidden,
+    }
+}
+
+impl From<Refusal> for ClientError {
+    fn from(refusal: Refusal) -> Self {
+        match released::to_error(refusal) {
+            Ok(error) => ClientError::Refused(error),
+            Err(newer) => ClientError::rejected(kind_of(&newer), newer.to_string()),
+        }
+    }
+}
+
+/// Tells why a region has refused a request. [`ClientError::Refused`] has only the released shape of that.
+pub trait Refused {
+    /// `None` if the error is not a [`ClientError::Refused`].
+    fn refusal(&self) -> Option<Refusal>;
+
+    /// Whether it is [`Refusal::NoSuchStream`].
+    fn is_missing_stream(&self) -> bool {
+        matches!(self.refusal(), Some(Refusal::NoSuchStream { .. }))
+    }
+
+    /// Whether it is [`Refusal::NoSuchConsumer`].
+    fn is_missing_consumer(&self) -> bool {
+        matches!(self.refusal(), Some(Refusal::NoSuchConsumer { .. }))
+    }
+
+    /// Whether it is [`Refusal::Conflict`].
+    fn is_conflict(&self) -> bool {
+        matches!(self.refusal(), Some(Refusal::Conflict { .. }))
+    }
+
+    /// See [`Refusal::is_denial`].
+    fn is_denial(&self) -> bool {
+        self.refusal().is_some_and(|refusal| refusal.is_denial())
+    }
+}
+
+impl Refused for ClientError {
+    fn refusal(&self) -> Option<Refusal> {
+        let ClientError::Refused(error) = self else { return None };
+        Some(error.clone().into())
     }
 }

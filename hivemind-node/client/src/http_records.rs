@@ -1,4 +1,4 @@
-//! Translates the commands and queries of a region into requests to the HTTP API, and the responses back.
+//! Translates the operations and queries of a region into requests to the HTTP API, and the responses back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,9 +7,10 @@ use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::STALE_SINCE;
 use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
+use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Written};
 use hivemind_records::{
-    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand,
-    RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
+    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, ReadStart, Record, Revision, Settlement,
+    StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
 };
 use hivemind_types::time::Timestamp;
 use http::HeaderValue;
@@ -20,7 +21,8 @@ use super::http_client::{HttpClient, parse};
 use super::node_client::ApiResponse;
 use super::request::{ApiRequest, IDEMPOTENCY_KEY};
 use super::routes::{self, Route};
-use super::{ClientError, Consistency};
+use super::sending::{DatedReply, Link};
+use super::{BoxFuture, ClientError, Consistency, RegionClient};
 
 /// How long a node may wait for records.
 const WAIT: Duration = Duration::from_secs(30);
@@ -30,24 +32,43 @@ const MAX_BATCH_BYTES: usize = 1 << 20;
 /// Records that a reader of a consumer got.
 type Delivered = Vec<(Delivery, Arc<Record>)>;
 
+impl Link for HttpClient {
+    fn send_operation<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        operation: &'a Operation,
+        _: bool,
+    ) -> BoxFuture<'a, Result<Reply, ClientError>> {
+        Box::pin(self.change(&client.region, operation))
+    }
+
+    fn send_query<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a Query,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
+        Box::pin(self.answer(&client.region, query, consistency))
+    }
+}
+
 impl HttpClient {
-    /// Like [`RegionClient::change`](super::RegionClient::change).
-    pub(super) async fn change(&self, region: &str, command: &RegionCommand) -> Result<RegionResult, ClientError> {
-        match command {
-            RegionCommand::Write { stream, records, author: _, batch } => self.write(region, stream, records, *batch).await,
-            RegionCommand::ConfigureStream { stream, config, is_new } => {
+    async fn change(&self, region: &str, operation: &Operation) -> Result<Reply, ClientError> {
+        match operation {
+            Operation::Write { stream, records, author: _, batch } => self.write(region, stream, records, *batch).await,
+            Operation::ConfigureStream { stream, config, is_new } => {
                 let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = *config;
                 let body = model::StreamBody { table: is_table, keep_s: max_age_ms.map(seconds), max_records, max_bytes };
                 let request = routes::stream(stream).in_region(region).put().json(&body).if_revision(is_new.then_some(0));
                 match self.send(&request).await {
                     Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::Changed) => {
-                        Ok(RegionResult::Refused(RegionError::StreamExists { stream: stream.clone() }))
+                        Err(Refusal::StreamExists { stream: stream.clone() }.into())
                     }
-                    result => result.map(|_| RegionResult::Done),
+                    result => result.map(|_| Reply::Done),
                 }
             }
-            RegionCommand::DeleteStream { stream } => self.delete(routes::stream(stream).in_region(region)).await,
-            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
+            Operation::DeleteStream { stream } => self.delete(routes::stream(stream).in_region(region)).await,
+            Operation::ConfigureConsumer { stream, consumer, config, start } => {
                 let ConsumerConfig { filter, ack_timeout_ms, max_attempts, max_pending, secret } = config;
                 if secret.is_some() {
                     return Err(ClientError::NeedsNode);
@@ -60,33 +81,25 @@ impl HttpClient {
                     from: start.map(start_text),
                 };
                 let path = routes::consumer(stream, consumer).in_region(region);
-                self.send(&path.put().json(&body)).await.map(|_| RegionResult::Done)
+                self.send(&path.put().json(&body)).await.map(|_| Reply::Done)
             }
-            RegionCommand::DeleteConsumer { stream, consumer } => self.delete(routes::consumer(stream, consumer).in_region(region)).await,
-            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => {
+            Operation::DeleteConsumer { stream, consumer } => self.delete(routes::consumer(stream, consumer).in_region(region)).await,
+            Operation::Renew { stream, subject, revision, lifetime_ms } => {
                 let route = routes::renew_key(stream, subject).in_region(region).with_ttl(Duration::from_millis(*lifetime_ms));
                 match self.send(&route.post().if_revision(Some(revision.0))).await {
                     Err(ClientError::Rejected(problem)) => refused_write(problem),
-                    result => result.map(|_| RegionResult::Done),
+                    result => result.map(|_| Reply::Done),
                 }
             }
-            RegionCommand::Fetch { .. } | RegionCommand::Expire | RegionCommand::BeginTerm | RegionCommand::Runs(_) => {
-                Err(ClientError::NeedsNode)
-            }
+            _ => Err(ClientError::NeedsNode),
         }
     }
 
-    async fn delete(&self, path: Route) -> Result<RegionResult, ClientError> {
-        self.send(&path.delete()).await.map(|_| RegionResult::Done)
+    async fn delete(&self, path: Route) -> Result<Reply, ClientError> {
+        self.send(&path.delete()).await.map(|_| Reply::Done)
     }
 
-    async fn write(
-        &self,
-        region: &str,
-        stream: &StreamName,
-        records: &[NewRecord],
-        batch: Option<u128>,
-    ) -> Result<RegionResult, ClientError> {
+    async fn write(&self, region: &str, stream: &StreamName, records: &[NewRecord], batch: Option<u128>) -> Result<Reply, ClientError> {
         check_sizes(records.iter().map(|record| &record.body))?;
         let path = routes::records(stream).in_region(region);
         let request = match records {
@@ -107,7 +120,7 @@ impl HttpClient {
         match response {
             Ok(response) => {
                 let model::Written { revision, count } = parse(&response)?;
-                Ok(RegionResult::Written { first: Revision(revision + 1 - u64::from(count).min(revision)), written: count })
+                Ok(Reply::Written(Written { first: Revision(revision + 1 - u64::from(count).min(revision)), count }))
             }
             Err(ClientError::Rejected(problem)) => refused_write(problem),
             Err(error) => Err(error),
@@ -147,25 +160,22 @@ impl HttpClient {
         Ok(Some(Revision(page.records.first().map_or(page.next.saturating_add(1), |first| first.revision))))
     }
 
-    /// The answer, and [`Records::stale_since`](super::Records::stale_since).
-    pub(super) async fn answer(
-        &self,
-        region: &str,
-        query: &RegionQuery,
-        consistency: Consistency,
-    ) -> Result<(RegionAnswer, Option<Timestamp>), ClientError> {
+    async fn answer(&self, region: &str, query: &Query, consistency: Consistency) -> Result<DatedReply, ClientError> {
         let consistency = consistency_text(consistency);
         let get = async |path: Route| self.send(&path.with("consistency", consistency).get()).await;
         match query {
-            RegionQuery::Newest { stream, filter, prefix, after, limit } => {
+            Query::Newest { stream, filter, prefix, after, limit } => {
                 let path = routes::keys(stream).in_region(region).with("filter", filter).with("prefix", prefix);
                 let response = get(path.with_optional("after", after.as_ref()).with("limit", limit)).await?;
                 let model::KeyPage { records, revision, next } = parse(&response)?;
                 let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
                 let (through, has_more) = (Revision(revision), next.is_some());
-                Ok((RegionAnswer::Records { records, through, has_gap: false, has_more }, stale_since(&response)))
+                Ok(DatedReply {
+                    reply: Reply::Page(Page { records, through, has_gap: false, has_more }),
+                    stale_since: stale_since(&response),
+                })
             }
-            RegionQuery::Records { stream, filter, from, limit, wait } => {
+            Query::Records { stream, filter, from, limit, wait } => {
                 let path = routes::records(stream).in_region(region).with("filter", filter);
                 let path = path.with("from", start_text(*from)).with("limit", limit);
                 let path = if *wait { path.waiting(WAIT) } else { path };
@@ -173,29 +183,30 @@ impl HttpClient {
                 let model::RecordPage { records, gap, next, more } = parse(&response)?;
                 let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
                 let (through, has_gap) = (Revision(next), gap.is_some());
-                Ok((RegionAnswer::Records { records, through, has_gap, has_more: more }, stale_since(&response)))
+                Ok(DatedReply {
+                    reply: Reply::Page(Page { records, through, has_gap, has_more: more }),
+                    stale_since: stale_since(&response),
+                })
             }
-            RegionQuery::Streams => {
+            Query::Streams {} => {
                 let model::Streams { streams } = parse(&get(routes::streams().in_region(region)).await?)?;
-                Ok((RegionAnswer::Streams(streams.iter().map(stream_status).collect::<Result<_, _>>()?), None))
+                Ok(Reply::Streams(streams.iter().map(stream_status).collect::<Result<_, _>>()?).into())
             }
-            RegionQuery::Consumers { stream } => {
+            Query::Consumers { stream } => {
                 let response = get(routes::consumers(stream).in_region(region)).await?;
                 let model::Consumers { consumers } = parse(&response)?;
-                Ok((RegionAnswer::Consumers(consumers.iter().map(consumer_status).collect::<Result<_, _>>()?), None))
+                Ok(Reply::Consumers(consumers.iter().map(consumer_status).collect::<Result<_, _>>()?).into())
             }
-            RegionQuery::FailedRecords { stream, consumer } => {
+            Query::FailedRecords { stream, consumer } => {
                 let response = get(routes::consumer(stream, consumer).in_region(region)).await?;
                 let model::ConsumerDetail { failed_records, .. } = parse(&response)?;
                 let failed = failed_records.into_iter().map(|failed| {
                     let model::FailedRecord { revision, subject, time_ms, attempts } = failed;
                     Ok(FailedRecord { revision: Revision(revision), subject: Subject::new(&subject)?, time: Timestamp(time_ms), attempts })
                 });
-                Ok((RegionAnswer::FailedRecords(failed.collect::<Result<_, ClientError>>()?), None))
+                Ok(Reply::FailedRecords(failed.collect::<Result<_, ClientError>>()?).into())
             }
-            RegionQuery::Exact { .. } | RegionQuery::ConsumerReady { .. } | RegionQuery::ReaderSecret { .. } | RegionQuery::Runs(_) => {
-                Err(ClientError::NeedsNode)
-            }
+            _ => Err(ClientError::NeedsNode),
         }
     }
 
@@ -292,13 +303,11 @@ fn stale_since(response: &ApiResponse) -> Option<Timestamp> {
 }
 
 /// The result of a write that a node refused.
-fn refused_write(problem: Box<ApiErrorBody>) -> Result<RegionResult, ClientError> {
+fn refused_write(problem: Box<ApiErrorBody>) -> Result<Reply, ClientError> {
     match (problem.error_kind(), problem.revision, problem.subject.as_deref().map(Subject::new)) {
-        (Some(ApiErrorKind::Changed), Some(found), Some(Ok(subject))) => {
-            Ok(RegionResult::Refused(RegionError::Conflict { subject, found: Revision(found) }))
-        }
+        (Some(ApiErrorKind::Changed), Some(found), Some(Ok(subject))) => Err(Refusal::Conflict { subject, found: Revision(found) }.into()),
         // None of the keys that should be deleted exists.
-        (Some(ApiErrorKind::NotFound), Some(0), _) => Ok(RegionResult::Written { first: Revision(0), written: 0 }),
+        (Some(ApiErrorKind::NotFound), Some(0), _) => Ok(Reply::Written(Written { first: Revision(0), count: 0 })),
         _ => Err(ClientError::Rejected(problem)),
     }
 }

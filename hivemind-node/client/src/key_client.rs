@@ -1,25 +1,21 @@
 //! Sessions, transactions, and keys with their attributes, through this node.
 
 use std::sync::Arc;
-use std::time::Duration;
 
+use crate::error::Refused as _;
 use crate::later::{
-    self, CredentialTie, Entries, EntryQuery, LaterAnswer, LaterCommand, LaterQuery, LeftOut, MemberTie, Outcome, PROTECTED,
-    SESSIONS_TABLE, Session, SessionCommand, SessionId, Transaction,
+    CredentialTie, Entries, EntryQuery, LeftOut, MemberTie, Outcome, PROTECTED, SESSIONS_TABLE, Session, SessionCommand, SessionId,
+    Transaction,
 };
-use crate::{
-    ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection, RegionClient, RegionError, RegionResult, Revision, StreamName,
-    SubjectFilter,
-};
+use crate::sending::{Link, Requests};
+use crate::{ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection, RegionClient, Revision, StreamName, SubjectFilter};
 use hivemind_records::access::AccessRules;
+use hivemind_records::internal::{Refusal, requests};
 use hivemind_types::wire::feature::SESSIONS;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use crate::retry::has_records_3;
 use crate::role_api::ApiNode;
-
-/// A new region follows the features of the cluster within this many pauses of this length.
-const FEATURE_WAIT: (u32, Duration) = (20, Duration::from_millis(100));
 
 /// A client for what came with the feature `sessions`. Until the cluster has that, all calls fail with [`ClientError::Unsupported`].
 #[derive(Clone, Debug)]
@@ -30,61 +26,30 @@ pub struct KeyClient<'a> {
     pub region: RegionClient,
 }
 
+impl Requests for KeyClient<'_> {
+    fn sender(&self) -> (&RegionClient, &dyn Link) {
+        (&self.region, self.node.region_link().unwrap_or(&self.node))
+    }
+}
+
 impl KeyClient<'_> {
-    fn require_feature(&self) -> Result<(), ClientError> {
-        self.node.view().ok_or(ClientError::Unavailable)?.cluster_state.has_feature(SESSIONS).then_some(()).ok_or(ClientError::Unsupported)
-    }
-
-    async fn ask(&self, query: LaterQuery, consistency: Consistency) -> Result<LaterAnswer, ClientError> {
-        self.require_feature()?;
-        self.node.ask_later(&self.region, &query, consistency).await
-    }
-
-    /// A change of sessions has an empty outcome.
-    pub(crate) async fn propose(&self, command: &LaterCommand) -> Result<Outcome, ClientError> {
-        self.require_feature()?;
-        for _ in 0..FEATURE_WAIT.0 {
-            let proposal = match self.region.is_patient {
-                true => self.node.propose_patiently(&self.region, later::encode(command)),
-                false => self.node.propose_encoded(&self.region, later::encode(command)),
-            };
-            match proposal.await {
-                Err(ClientError::Unsupported) => tokio::time::sleep(FEATURE_WAIT.1).await,
-                Err(error) => return Err(error),
-                Ok(result) => {
-                    return later::decode_outcome(&result).map(|(_, outcome)| Ok(outcome)).unwrap_or_else(|| {
-                        match later::decode_result(&result) {
-                            Some((RegionResult::Refused(error), _)) => Err(error.into()),
-                            Some((RegionResult::Done, _)) => Ok(Outcome::default()),
-                            _ => Err(ClientError::OutcomeUnknown),
-                        }
-                    });
-                }
-            }
-        }
-        Err(ClientError::Unsupported)
-    }
-
     /// Runs a transaction. The consistency matters only if it does not write.
     pub async fn transact(&self, transaction: Transaction, consistency: Consistency) -> Result<Outcome, ClientError> {
         if !transaction.only_reads() {
-            let outcome = self.propose(&LaterCommand::Transact(transaction, Arc::clone(self.region.author()))).await?;
+            let outcome = self.propose(requests::Transact { transaction, author: Arc::clone(self.region.author()) }).await?;
             // A part must not pass for the whole answer.
             let is_whole = outcome.returned.iter().all(|returned| returned.entry.is_some());
             return if is_whole { Ok(outcome) } else { Err(ClientError::AnswerForgotten) };
         }
-        let LaterAnswer::Outcome(outcome) = self.ask(LaterQuery::Transact(transaction), consistency).await? else {
-            return Err(ClientError::Unsupported);
-        };
-        Ok(outcome)
+        self.read(requests::ReadTransaction { transaction }, consistency).await
     }
 
     /// Reads a page of keys. The table of sessions is empty until it exists.
     pub async fn entries(&self, query: EntryQuery, consistency: Consistency) -> Result<Entries, ClientError> {
-        match self.ask(LaterQuery::Entries(query), consistency).await {
-            Ok(LaterAnswer::Entries(entries)) => Ok(entries),
-            Err(ClientError::Refused(RegionError::NoSuchStream { stream })) if stream.as_str() == SESSIONS_TABLE => Ok(Entries::default()),
-            answer => answer.and(Err(ClientError::Unsupported)),
+        let is_about_sessions = query.table.as_str() == SESSIONS_TABLE;
+        match self.read(requests::ListEntries { query }, consistency).await {
+            Err(error) if is_about_sessions && error.is_missing_stream() => Ok(Entries::default()),
+            entries => entries,
         }
     }
 
@@ -94,13 +59,13 @@ impl KeyClient<'_> {
         let mut paths = Vec::new();
         let mut pages = KeyPages::new(RecordSelection::new(table.clone(), SubjectFilter::all()).with_prefix(PROTECTED));
         while view.cluster_state.has_feature(SESSIONS) && !pages.is_complete() {
-            let marks = self.region.records(&pages.query(u32::MAX), consistency).await?;
+            let marks = self.region.page(&pages.next_query(u32::MAX), consistency).await?;
             paths.extend(marks.records.iter().filter_map(|mark| mark.subject.as_str().strip_prefix(PROTECTED)).map(str::to_owned));
             pages.advance(&marks);
         }
         let rules = AccessRules::of(&view.cluster_state).for_region(self.region.region());
         let access = rules.access(view.node, self.region.credential()).ok_or(ClientError::Unavailable)?;
-        LeftOut::of(&access, table, prefix, &paths).map_err(|error| RegionError::from(error).into())
+        LeftOut::of(&access, table, prefix, &paths).map_err(|error| Refusal::from(error).into())
     }
 
     /// The credential that owns the sessions of this client.
@@ -126,7 +91,7 @@ impl KeyClient<'_> {
     }
 
     async fn change_session(&self, command: SessionCommand) -> Result<(), ClientError> {
-        self.propose(&LaterCommand::Session(command, Arc::clone(self.region.author()))).await.map(drop)
+        self.propose(requests::Session { command, author: Arc::clone(self.region.author()), owner: None }).await
     }
 
     /// Creates a session, which belongs to the credential of this client. `None` if this node knows no running member with the name [`Session::host`].
@@ -151,18 +116,15 @@ impl KeyClient<'_> {
         }
         let create = SessionCommand::Create(id, session, tie);
         let author = Arc::clone(self.region.author());
-        let command = match self.owner().await? {
-            Some(owner) => LaterCommand::OwnedSession(create, author, owner),
-            None => LaterCommand::Session(create, author),
-        };
-        self.propose(&command).await?;
+        let owner = self.owner().await?;
+        self.propose(requests::Session { command: create, author, owner }).await?;
         Ok(Some(id))
     }
 
     /// Starts the lifetime of a session again. Returns false if it has ended.
     pub async fn renew_session(&self, id: SessionId) -> Result<bool, ClientError> {
         match self.change_session(SessionCommand::Renew(id)).await {
-            Err(ClientError::Refused(RegionError::Conflict { found: Revision(0), .. })) => Ok(false),
+            Err(error) if matches!(error.refusal(), Some(Refusal::Conflict { found: Revision(0), .. })) => Ok(false),
             result => result.map(|()| true),
         }
     }

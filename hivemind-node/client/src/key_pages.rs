@@ -1,6 +1,7 @@
 //! Selects records, and lists the selected keys of a table page by page.
 
-use hivemind_records::{ReadStart, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_records::internal::Query;
+use hivemind_records::{ReadStart, Revision, StreamName, Subject, SubjectFilter};
 
 use super::Records;
 
@@ -42,8 +43,8 @@ impl RecordSelection {
         filters.find(SubjectFilter::is_short).unwrap_or_else(SubjectFilter::all)
     }
 
-    pub(super) fn changes(&self, from: ReadStart, limit: u32, wait: bool) -> RegionQuery {
-        RegionQuery::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
+    pub(super) fn changes(&self, from: ReadStart, limit: u32, wait: bool) -> Query {
+        Query::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
     }
 
     /// Whether the reader wants a subject that has passed the filter.
@@ -67,9 +68,9 @@ impl KeyPages {
     }
 
     /// The query for the next page, with at most `limit` keys.
-    pub fn query(&self, limit: u32) -> RegionQuery {
+    pub(crate) fn next_query(&self, limit: u32) -> Query {
         let RecordSelection { stream, filter, prefix, after } = self.remaining.clone();
-        RegionQuery::Newest { stream, filter, prefix, after, limit }
+        Query::Newest { stream, filter, prefix, after, limit }
     }
 
     /// Moves past a page.

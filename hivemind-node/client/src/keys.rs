@@ -7,6 +7,7 @@ use hivemind_records::DEFAULT_TABLE;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::sending::Requests as _;
 use crate::{
     ClientError, Consistency, KeyPages, NewRecord, Record, RecordSelection, RegionClient, Revision, StreamName, Subject, SubjectFilter,
 };
@@ -145,7 +146,7 @@ impl RegionClient {
         let mut pages = KeyPages::new(RecordSelection::new(self.table(), SubjectFilter::all()).with_prefix(prefix));
         let mut keys = Vec::new();
         while !pages.is_complete() {
-            let page = self.records(&pages.query(PAGE), Consistency::Latest).await?;
+            let page = self.page(&pages.next_query(PAGE), Consistency::Latest).await?;
             pages.advance(&page);
             keys.extend(page.records);
         }

@@ -9,6 +9,8 @@ mod error;
 mod failover;
 mod http_client;
 mod http_records;
+#[doc(hidden)]
+pub mod internal;
 mod key_client;
 mod key_pages;
 mod keys;
@@ -17,12 +19,14 @@ mod lock_table;
 mod node_access;
 mod node_client;
 mod queue;
+mod released;
 mod renewals;
 mod request;
 mod retry;
 mod retry_policy;
 mod role_api;
 pub mod routes;
+mod sending;
 mod server_address;
 mod services;
 mod session;
@@ -41,7 +45,7 @@ use std::time::Duration;
 use bytes::Bytes;
 #[doc(inline)]
 pub use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use hivemind_records::EVENTS;
+use hivemind_records::internal::{Query, Refusal, requests};
 pub use hivemind_records::later;
 #[doc(inline)]
 pub use hivemind_records::{
@@ -51,22 +55,24 @@ pub use hivemind_records::{
 };
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
-use hivemind_types::wire::region::RegionName;
 
 pub use self::consumer_reader::ConsumerReader;
 pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
 pub use self::error::ClientError;
+use self::error::Refused as _;
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 pub use self::key_client::KeyClient;
 pub use self::key_pages::{KeyPages, RecordSelection};
 pub use self::keys::KeyValue;
 pub use self::lock::{Lock, LockRequest};
-pub use self::node_access::{Answered, BoxFuture, Changed, NodeAccess, NodeSide};
+pub use self::node_access::{BoxFuture, NodeSide};
+pub use self::released::{Answered, Changed, NodeAccess};
 pub use self::renewals::Lost;
 pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
-use self::retry_policy::{Attempts, RetryPolicy};
+use self::retry_policy::RetryPolicy;
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
+use self::sending::Requests as _;
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 pub use self::services::{Instance, Registration};
 pub use self::session::{Session, SessionRequest};
@@ -76,14 +82,6 @@ pub use self::transaction::Transaction;
 pub use self::watch_cursor::WatchCursor;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 pub use self::worker::{Job, retry_delay};
-
-/// What other crates of hivemind need. It is not offered to programs, and can change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::lock::resume_lock_request;
-    pub use crate::node_client::{ApiResponse, NodeClient, SendError};
-    pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
-}
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
@@ -280,116 +278,16 @@ impl RegionClient {
         self.retry().is_some_and(Retry::was_repeated)
     }
 
-    /// Proposes a change. The first write to the stream `events` of the region `global` creates it.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
-        self.change_or_create(command, false).await
-    }
-
-    async fn change_or_create(&self, command: &RegionCommand, is_patient: bool) -> Result<RegionResult, ClientError> {
-        match self.change_once(command, is_patient).await {
-            Err(ClientError::Refused(RegionError::NoSuchStream { stream }))
-                if stream.as_str() == EVENTS && *self.region == *RegionName::GLOBAL && matches!(command, RegionCommand::Write { .. }) =>
-            {
-                let create = Box::new(RegionCommand::ConfigureStream { stream, config: StreamConfig::events(), is_new: true });
-                // Another host may have created it meanwhile.
-                match self.change_once(&create, is_patient).await {
-                    Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => self.change_once(command, is_patient).await,
-                    Err(error) => Err(error),
-                }
-            }
-            result => result,
-        }
-    }
-
-    async fn change_once(&self, command: &RegionCommand, is_patient: bool) -> Result<RegionResult, ClientError> {
-        let result = match &self.access {
-            Access::Node(node) if is_patient => node.change_patiently(self, command).await?,
-            Access::Node(node) => node.change(self, command).await?,
-            // Boxed, because its state would make each call through a node several times larger.
-            Access::Http(http) => Box::pin(http.change(&self.region, command)).await?,
-        };
-        match result {
-            RegionResult::Refused(error) => Err(error.into()),
-            result => Ok(result),
-        }
-    }
-
-    /// Asks a question.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn ask(&self, query: &RegionQuery, consistency: Consistency) -> Result<RegionAnswer, ClientError> {
-        self.answer(query, consistency).await.map(|(answer, _)| answer)
-    }
-
-    /// The answer, and [`Records::stale_since`].
-    async fn answer(&self, query: &RegionQuery, consistency: Consistency) -> Result<(RegionAnswer, Option<Timestamp>), ClientError> {
-        let (mut rest, mut complete_through): (Option<Box<RegionQuery>>, _) = (None, Revision(u64::MAX));
-        loop {
-            let query = rest.as_deref().unwrap_or(query);
-            let (mut answer, stale_since) = match &self.access {
-                Access::Node(node) => node.answer(self, query, consistency).await?,
-                Access::Http(http) => Box::pin(http.answer(&self.region, query, consistency)).await?,
-            };
-            if let RegionAnswer::Records { through, .. } = &mut answer {
-                *through = complete_through.min(*through);
-            }
-            match answer {
-                RegionAnswer::Continue { query, through } => {
-                    rest = Some(query);
-                    complete_through = through.map_or(complete_through, |through| through.min(complete_through));
-                    tokio::task::yield_now().await;
-                }
-                RegionAnswer::Refused(error) => return Err(error.into()),
-                answer => return Ok((answer, stale_since)),
-            }
-        }
-    }
-
-    /// Like [`RegionClient::ask`], for a question about records.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn records(&self, query: &RegionQuery, consistency: Consistency) -> Result<Records, ClientError> {
-        match self.answer(query, consistency).await? {
-            (RegionAnswer::Records { records, through, has_gap, has_more }, stale_since) => {
-                Ok(Records { records, through, has_gap, has_more, stale_since })
-            }
-            _ => Err(ClientError::Unsupported),
-        }
-    }
-
     /// Writes records: all of them or none.
     ///
     /// # Errors
     /// [`ClientError`].
     pub async fn write(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ClientError> {
-        let must_repeat = matches!(&self.access, Access::Node(node) if !node.repeats_commands());
-        let batch = (must_repeat || self.http().is_some()).then(|| self.batches.next());
-        let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(&self.author), batch };
-        let result = match must_repeat {
-            true => Box::pin(self.change_until_decided(&command)).await,
-            false => self.change_or_create(&command, true).await,
-        };
-        match result? {
-            RegionResult::Written { first, written } => Ok(Written { first, count: written }),
-            _ => Err(ClientError::Unsupported),
-        }
-    }
-
-    /// Repeats a command with a batch id, for a node that does not do that itself.
-    async fn change_until_decided(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
-        let mut attempts = Attempts::new(WRITE_REPETITION);
-        loop {
-            match self.change_or_create(command, true).await {
-                Ok(result) => return Ok(result),
-                Err(error) if self.access.is_running() => attempts.retry_after(error).await?,
-                Err(error) => return Err(attempts.error_of_request(error)),
-            }
-        }
+        // A node in this process recognizes its own repetitions.
+        let batch = self.http().map(|_| self.batches.next());
+        let author = Arc::clone(&self.author).into();
+        let written = self.propose_patiently(requests::Write { stream: stream.clone(), records: records.into(), author, batch }).await?;
+        Ok(Written { first: written.first, count: written.count })
     }
 
     /// Creates a stream or table, unless it exists. Returns whether it is new.
@@ -397,8 +295,8 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn create_stream(&self, name: &str, config: StreamConfig) -> Result<bool, ClientError> {
-        match self.change_once(&RegionCommand::ConfigureStream { stream: StreamName::new(name)?, config, is_new: true }, true).await {
-            Err(ClientError::Refused(RegionError::StreamExists { .. })) => Ok(false),
+        match self.propose_patiently(requests::ConfigureStream { stream: StreamName::new(name)?, config, is_new: true }).await {
+            Err(error) if matches!(error.refusal(), Some(Refusal::StreamExists { .. })) => Ok(false),
             result => result.map(|_| true),
         }
     }
@@ -427,9 +325,9 @@ impl RegionClient {
     /// [`ClientError`].
     pub async fn newest(&self, stream: &StreamName, subject: &str, consistency: Consistency) -> Result<Option<Arc<Record>>, ClientError> {
         let filter = SubjectFilter::new(subject)?;
-        let query = RegionQuery::Newest { stream: stream.clone(), filter, prefix: String::new(), after: None, limit: 1 };
+        let query = Query::Newest { stream: stream.clone(), filter, prefix: String::new(), after: None, limit: 1 };
         // A subject with a wildcard does not exist, although it selects others.
-        Ok(self.records(&query, consistency).await?.records.pop().filter(|record| record.subject.as_str() == subject))
+        Ok(self.page(&query, consistency).await?.records.pop().filter(|record| record.subject.as_str() == subject))
     }
 
     /// The position from which a reader gets the records that arrived at `time` or later. It can take a few dozen reads.
@@ -440,7 +338,7 @@ impl RegionClient {
         let after = |revision| if revision == Revision(0) { ReadStart::Oldest } else { ReadStart::After(revision) };
         // A queued event shows its original time. Only the region knows when it has arrived.
         let first_later = match &self.access {
-            Access::Node(node) => match node.revision_before(self, stream, time, consistency).await {
+            Access::Node(_) => match self.read(requests::RevisionBefore { stream: stream.clone(), time }, consistency).await {
                 Err(ClientError::Unsupported) => None,
                 revision => return revision.map(after),
             },
@@ -448,8 +346,8 @@ impl RegionClient {
         };
         let is_earlier = |record: &&Arc<Record>| first_later.map_or(record.time < time, |later| record.revision < later);
         let first = async |from| {
-            let query = RegionQuery::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
-            self.records(&query, consistency).await
+            let query = Query::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
+            self.page(&query, consistency).await
         };
         // The times of records grow with their revisions. The last earlier record is from `low` to `high`.
         let (mut low, mut high) = (Revision(0), first(ReadStart::Newest).await?.through);

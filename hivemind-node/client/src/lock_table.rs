@@ -4,14 +4,17 @@ use std::time::Duration;
 
 use hivemind_api::model::{self, ApiErrorKind, LeaseBody};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, TABLE};
+use hivemind_records::internal::{Query, requests};
 use serde_json::json;
 
+use crate::error::Refused as _;
 use crate::http_client::parse;
 use crate::renewals::Lease;
 use crate::routes::{self, Route};
+use crate::sending::Requests as _;
 use crate::{
-    ApiRequest, ClientError, Consistency, NewRecord, ReadStart, RecordSelection, Records, RegionClient, RegionCommand, RegionError,
-    RegionQuery, Revision, StreamConfig, StreamName, SubjectFilter, WatchCursor, milliseconds,
+    ApiRequest, ClientError, Consistency, NewRecord, ReadStart, RecordSelection, Records, RegionClient, Revision, StreamConfig, StreamName,
+    SubjectFilter, WatchCursor, milliseconds,
 };
 
 pub(crate) fn registry() -> StreamName {
@@ -26,7 +29,7 @@ impl RegionClient {
     /// Through a node: writes a record of the registry, and creates that table if it is missing.
     pub(crate) async fn write_to_registry(&self, record: NewRecord) -> Result<Revision, ClientError> {
         match self.write(&registry(), vec![record.clone()]).await {
-            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => self.create_stream(TABLE, StreamConfig::table()).await?,
+            Err(error) if error.is_missing_stream() => self.create_stream(TABLE, StreamConfig::table()).await?,
             written => return Ok(written?.first),
         };
         Ok(self.write(&registry(), vec![record]).await?.first)
@@ -34,12 +37,11 @@ impl RegionClient {
 
     /// The first keys of the registry that match. There are none before its first entry.
     pub(crate) async fn read_registry(&self, filter: &str, limit: u32) -> Result<Records, ClientError> {
-        let query =
-            RegionQuery::Newest { stream: registry(), filter: SubjectFilter::new(filter)?, prefix: String::new(), after: None, limit };
-        match self.records(&query, Consistency::Latest).await {
+        let query = Query::Newest { stream: registry(), filter: SubjectFilter::new(filter)?, prefix: String::new(), after: None, limit };
+        match self.page(&query, Consistency::Latest).await {
             // A missing region has the same kind, and must stay an error.
             Err(error) if error.kind() == ApiErrorKind::NotFound => {
-                self.ask(&RegionQuery::Streams, Consistency::Latest).await.map(|_| Records::none())
+                self.read(requests::Streams {}, Consistency::Latest).await.map(|_| Records::none())
             }
             result => result,
         }
@@ -83,7 +85,7 @@ impl Contender {
             None => self.write_lease().await,
         };
         match acquired {
-            Err(ClientError::Refused(RegionError::Conflict { .. })) => Ok(None),
+            Err(error) if error.is_conflict() => Ok(None),
             Err(ClientError::Rejected(problem)) if problem.revision.is_some() => Ok(None),
             acquired => acquired.map(Some),
         }
@@ -135,8 +137,8 @@ impl Lease for Holder {
             return http.send(&self.contender.request(Some(self.token))).await.map(drop);
         }
         let renew =
-            RegionCommand::Renew { stream: registry(), subject: name.lease_key(), revision: self.token, lifetime_ms: milliseconds(*ttl) };
-        client.change(&renew).await.map(drop)
+            requests::Renew { stream: registry(), subject: name.lease_key(), revision: self.token, lifetime_ms: milliseconds(*ttl) };
+        client.propose(renew).await
     }
 
     async fn end(&self) -> Result<(), ClientError> {

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use hivemind_records::internal::wire;
 use hivemind_types::view::View;
 use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS};
 use http::request::Parts;
 use http::{HeaderMap, header};
 use thiserror::Error;
 
-use crate::RegionResult;
-use crate::later::{self, LaterCommand, RequestKey, RequestStep, Sender};
+use crate::later::{RequestKey, RequestStep, Sender};
 use crate::request::IDEMPOTENCY_KEY;
 
 /// The maximum length of the header `Idempotency-Key`.
@@ -101,20 +101,20 @@ impl Retry {
 
     /// An encoded command as the next step.
     pub fn wrap(&self, command: Bytes) -> Vec<u8> {
-        let kind = later::kind_of(&command);
+        let kind = wire::kind_of(&command);
         let mut progress = self.progress();
         let step = progress.steps.entry(kind).or_insert_with(|| self.key.first_step(kind)).clone();
-        later::encode(&LaterCommand::Once { step, answer: progress.answer.take(), command })
+        wire::encode_step(&step, progress.answer.take().as_ref(), &command)
     }
 
     /// Notes that the region has decided the step of this command. Returns the result of the command itself.
     pub fn finish(&self, command: &[u8], result: Bytes) -> Bytes {
-        let first = later::first_result(&result).map(|first| result.slice_ref(first));
+        let first = wire::first_result(&result).map(|first| result.slice_ref(first));
         let mut progress = self.progress();
         progress.was_repeated = first.is_some();
         let result = first.unwrap_or(result);
-        if let Some(step) = progress.steps.get_mut(&later::kind_of(command)) {
-            step.advance(matches!(later::decode_result(&result), Some((RegionResult::Refused(_), _))));
+        if let Some(step) = progress.steps.get_mut(&wire::kind_of(command)) {
+            step.advance(matches!(wire::decode_result(&result), Some(Err(_))));
         }
         result
     }

@@ -10,7 +10,8 @@ use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use hivemind_supervisor::Backoff;
 use tokio::time::{Instant, sleep};
 
-use crate::{ClientError, RETRY_DELAY, RegionError};
+use crate::error::Refused as _;
+use crate::{ClientError, RETRY_DELAY};
 
 /// What the error of one attempt says about the request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +51,7 @@ impl AttemptError for ClientError {
     fn verdict(&self) -> Verdict {
         match self {
             ClientError::Rejected(problem) => problem.verdict(),
-            ClientError::Refused(RegionError::Conflict { .. }) => Verdict::ConditionFailed,
+            _ if self.is_conflict() => Verdict::ConditionFailed,
             _ if self.may_have_changed() => Verdict::Unknown,
             _ if self.is_temporary() => Verdict::Unavailable,
             _ => Verdict::Refused,

@@ -16,6 +16,7 @@ use http::request::Parts;
 use http::{Response, StatusCode};
 
 use crate::later::{LaterAnswer, LaterQuery};
+use crate::sending::Link;
 use crate::{BoxFuture, ClientError, Consistency, RegionClient};
 
 /// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The limits of the server apply, and its rules
@@ -97,6 +98,12 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
 
     /// A client of a region, with the rights of the node.
     fn region(&self, name: &str) -> RegionClient;
+
+    /// How the nodes of this workspace take requests. It is not offered to programs.
+    #[doc(hidden)]
+    fn region_link(&self) -> Option<&dyn Link> {
+        None
+    }
 
     /// Proposes a command to a region, and returns its encoded result.
     fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>>;

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use hivemind_api::PREFER_COMPLETE;
 use hivemind_api::model::{ApiErrorKind, ListedInstance, ServicePage};
 use hivemind_api::registry::{Endpoint, Entry, EntryPath};
+use hivemind_records::internal::requests;
 use hivemind_sections::catalog::names;
 use hivemind_sections::{Section as _, ServiceInstances, ServiceSection};
 use hivemind_types::wire::region::RegionName;
@@ -17,7 +18,8 @@ use tokio::time::sleep;
 
 use crate::lock_table::{entry_name, registry};
 use crate::renewals::DEFAULT_TTL;
-use crate::{ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, RegionCommand, Revision, milliseconds, routes};
+use crate::sending::Requests as _;
+use crate::{ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, milliseconds, routes};
 
 /// An instance of a service that clients should use.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -230,8 +232,8 @@ impl OwnEntry {
         let revision = former.as_ref().map_or(Revision(0), |former| former.revision);
         // A renewal notifies no reader.
         if former.is_some_and(|former| former.body == record.body && former.expires.is_some()) {
-            let renew = RegionCommand::Renew { stream: registry(), subject: record.subject, revision, lifetime_ms };
-            return self.client.change(&renew).await.map(|_| revision);
+            let renew = requests::Renew { stream: registry(), subject: record.subject, revision, lifetime_ms };
+            return self.client.propose(renew).await.map(|_| revision);
         }
         self.client.write_to_registry(NewRecord { expected: Some(revision), lifetime_ms: Some(lifetime_ms), ..record }).await
     }

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use hivemind_records::{ReadStart, RegionQuery, Revision};
+use hivemind_records::internal::Query;
+use hivemind_records::{ReadStart, Revision};
 
 use super::key_pages::{KeyPages, RecordSelection};
+use super::sending::Requests as _;
 use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The time between attempts while the next records are lost.
@@ -56,9 +58,9 @@ impl WatchCursor {
     }
 
     /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a while for the first one.
-    pub fn query(&self, limit: u32, may_wait: bool) -> RegionQuery {
+    pub(crate) fn next_query(&self, limit: u32, may_wait: bool) -> Query {
         match &self.listing {
-            Some(listing) => listing.pages.query(limit),
+            Some(listing) => listing.pages.next_query(limit),
             // Before it waits for new records, the reader must know where they start.
             None => self.selection.changes(self.from, limit, may_wait && self.from != ReadStart::Newest),
         }
@@ -129,7 +131,7 @@ impl WatchCursor {
     /// The first [`ClientError`]. No query is repeated.
     pub async fn wait(&mut self, client: &RegionClient, limit: u32) -> Result<Records, ClientError> {
         loop {
-            let answer = client.records(&self.query(limit, true), self.consistency()).await?;
+            let answer = client.page(&self.next_query(limit, true), self.consistency()).await?;
             if let Some(records) = self.advance(answer).filter(has_news) {
                 return Ok(records);
             }

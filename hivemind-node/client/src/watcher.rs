@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::{ReadStart, Record, RegionAnswer, RegionError, RegionQuery, Revision, StreamName, SubjectFilter};
+use hivemind_records::internal::{Query, Refusal, requests};
+use hivemind_records::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use tokio::time::sleep;
 
 use super::key_pages::RecordSelection;
+use super::sending::Requests as _;
 use super::watch_cursor::{WatchCursor, has_news};
 use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
@@ -25,10 +27,10 @@ impl RegionClient {
         if revision == Revision(0) {
             return Ok(true);
         }
-        let query = RegionQuery::Records { stream: stream.clone(), filter: filter.clone(), from: ReadStart::Newest, limit: 1, wait: false };
+        let query = Query::Records { stream: stream.clone(), filter: filter.clone(), from: ReadStart::Newest, limit: 1, wait: false };
         // The nearest copy may only be behind.
         for consistency in [Consistency::Stale, Consistency::Latest] {
-            if self.records(&query, consistency).await?.through >= revision {
+            if self.page(&query, consistency).await?.through >= revision {
                 return Ok(true);
             }
         }
@@ -150,23 +152,21 @@ impl RecordWatcher {
             && let Some(position) = self.cursor.position()
         {
             if !self.client.has_reached(&selection.stream, &selection.filter, position).await? {
-                let oldest = self.client.records(&selection.changes(ReadStart::Oldest, self.page, false), Consistency::Stale).await?;
+                let oldest = self.client.page(&selection.changes(ReadStart::Oldest, self.page, false), Consistency::Stale).await?;
                 return Ok(Records { has_gap: true, ..oldest });
             }
             self.is_position_known = true;
         }
-        self.client.records(&self.cursor.query(self.page, true), self.cursor.consistency()).await
+        self.client.page(&self.cursor.next_query(self.page, true), self.cursor.consistency()).await
     }
 
     async fn is_table(&self) -> Result<bool, ClientError> {
         let stream = &self.cursor.selection().stream;
         // A voter that is behind may not know the stream.
-        match self.client.ask(&RegionQuery::Streams, Consistency::Latest).await? {
-            RegionAnswer::Streams(streams) => match streams.iter().find(|status| status.name == *stream) {
-                Some(status) => Ok(status.config.is_table),
-                None => Err(RegionError::NoSuchStream { stream: stream.clone() }.into()),
-            },
-            _ => Err(ClientError::Unsupported),
+        let streams = self.client.read(requests::Streams {}, Consistency::Latest).await?;
+        match streams.iter().find(|status| status.name == *stream) {
+            Some(status) => Ok(status.config.is_table),
+            None => Err(Refusal::NoSuchStream { stream: stream.clone() }.into()),
         }
     }
 }
@@ -198,7 +198,7 @@ impl TableWatcher {
     /// [`ClientError`]. Also if the stream is not a table.
     pub async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
         if self.0.cursor.is_before_first_page() && !self.0.is_table().await? {
-            return Err(RegionError::NotATable { what: "copies on other hosts".into() }.into());
+            return Err(Refusal::NotATable { what: "copies on other hosts".into() }.into());
         }
         let polled = self.0.poll().await;
         self.0.page = if polled.is_ok() { WATCH_BATCH.min(self.0.page * 4) } else { FIRST_PAGE };

@@ -5,12 +5,14 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_records::internal::requests;
 use hivemind_supervisor::Backoff;
 use tokio::time::sleep;
 
+use crate::sending::Requests as _;
 use crate::{
-    ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record, RegionAnswer, RegionClient, RegionCommand,
-    RegionQuery, Revision, Settlement, StreamName, milliseconds,
+    ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record, RegionClient, Revision, Settlement,
+    StreamName, milliseconds,
 };
 
 /// The time before a record is delivered again whose attempt with this number has failed: 1 s, and then twice as long, up to a minute.
@@ -72,10 +74,8 @@ impl RegionClient {
     pub async fn retry_failed(&self, stream: &str, consumer: &str, revisions: &[Revision]) -> Result<Vec<Revision>, ClientError> {
         let stream = StreamName::new(stream)?;
         let consumer = StreamName::new(consumer)?;
-        let query = RegionQuery::FailedRecords { stream: stream.clone(), consumer: consumer.clone() };
-        let RegionAnswer::FailedRecords(failed) = self.ask(&query, Consistency::Latest).await? else {
-            return Err(ClientError::Unsupported);
-        };
+        let query = requests::FailedRecords { stream: stream.clone(), consumer: consumer.clone() };
+        let failed = self.read(query, Consistency::Latest).await?;
         let mut chosen: Vec<Revision> = failed.iter().map(|failed| failed.revision).collect();
         if let Some(other) = revisions.iter().find(|revision| !chosen.contains(revision)) {
             let detail = format!("{other} is not a failed record; `hivemind consumer show {stream} {consumer}` lists these");
@@ -92,15 +92,15 @@ impl RegionClient {
 
     /// The settings of a consumer, which is created if it is missing.
     async fn consumer_config(&self, stream: &StreamName, consumer: &StreamName) -> Result<ConsumerConfig, ClientError> {
-        let query = RegionQuery::Consumers { stream: stream.clone() };
-        let RegionAnswer::Consumers(all) = self.ask(&query, Consistency::Latest).await? else { return Err(ClientError::Unsupported) };
+        let query = requests::Consumers { stream: stream.clone() };
+        let all = self.read(query, Consistency::Latest).await?;
         if let Some(existing) = all.into_iter().find(|status| status.name == *consumer) {
             return Ok(existing.config);
         }
         let config = ConsumerConfig::default();
         let create =
-            RegionCommand::ConfigureConsumer { stream: stream.clone(), consumer: consumer.clone(), config: config.clone(), start: None };
-        self.change(&create).await.map(|_| config)
+            requests::ConfigureConsumer { stream: stream.clone(), consumer: consumer.clone(), config: config.clone(), start: None };
+        self.propose(create).await.map(|_| config)
     }
 }
 

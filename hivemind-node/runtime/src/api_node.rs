@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_client::internal::Link;
 use hivemind_client::later::{LaterAnswer, LaterQuery};
 use hivemind_client::{ApiNode, BoxFuture, ClientError, Consistency, RegionClient};
 use hivemind_sections::ServiceRegistry;
@@ -15,7 +16,7 @@ use hivemind_types::wire::command::{Command, Outcome};
 use hivemind_types::wire::grants::{Grants, Right};
 use tokio::time::timeout;
 
-use crate::handle::{NodeHandle, ask_later, propose_encoded, propose_patiently};
+use crate::handle::{NodeHandle, ask_later, propose_encoded};
 
 /// A new session waits this long for the report of a reboot.
 const BOOT_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -78,12 +79,16 @@ impl ApiNode for NodeHandle {
         self.region(name)
     }
 
+    fn region_link(&self) -> Option<&dyn Link> {
+        Some(self)
+    }
+
     fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
-        Box::pin(propose_encoded(self, client, command))
+        Box::pin(propose_encoded(self, client, command, false))
     }
 
     fn propose_patiently<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
-        Box::pin(propose_patiently(self, client, command))
+        Box::pin(propose_encoded(self, client, command, true))
     }
 
     fn ask_later<'a>(

@@ -1,7 +1,8 @@
 //! All requests and event streams of a server read their pages of records here.
 
+use hivemind_client::internal::{Query, Requests as _, wire};
 use hivemind_client::{ClientError, Consistency, ReadKey, Records, RegionClient, SharedReads};
-use hivemind_core::regions::{ReadStart, Record, RegionQuery, Revision};
+use hivemind_core::regions::{ReadStart, Record};
 use tokio::sync::Mutex;
 
 /// What a record needs besides its subject and its body, in memory or as JSON. In bytes.
@@ -15,14 +16,18 @@ pub(super) fn bytes_of(page: &Records) -> usize {
     page.records.iter().map(|record| bytes_of_record(record)).sum()
 }
 
-/// Identifies a read at a former revision, or at the last one.
-pub(super) fn key_of(client: &RegionClient, query: &RegionQuery, at: Option<Revision>, consistency: Consistency) -> ReadKey {
-    let is_list = match query {
-        RegionQuery::Records { from: ReadStart::Newest, .. } => false,
-        RegionQuery::Newest { limit, .. } | RegionQuery::Records { limit, .. } => *limit > 1,
+/// Identifies a read.
+fn key_of(client: &RegionClient, query: &Query, consistency: Consistency) -> ReadKey {
+    ReadKey::new(client, &wire::encode_query(query), consistency, is_list(query))
+}
+
+fn is_list(query: &Query) -> bool {
+    match query {
+        Query::Records { from: ReadStart::Newest, .. } => false,
+        Query::Newest { limit, .. } | Query::Records { limit, .. } => *limit > 1,
+        Query::At { query, .. } => is_list(query),
         _ => true,
-    };
-    ReadKey::new(client, &(query, at), consistency, is_list)
+    }
 }
 
 /// The reads of one server.
@@ -38,16 +43,8 @@ impl RecordReads {
     }
 
     /// Reads a page in its turn. The query must not wait for records, because it would keep that turn.
-    pub(super) async fn read(&self, client: &RegionClient, query: &RegionQuery, consistency: Consistency) -> Result<Records, ClientError> {
-        self.share(key_of(client, query, None, consistency), || client.records(query, consistency)).await
-    }
-
-    /// The same for a page that `read` gets in another way.
-    pub(super) async fn share<F>(&self, key: ReadKey, read: impl FnOnce() -> F) -> Result<Records, ClientError>
-    where
-        F: Future<Output = Result<Records, ClientError>>,
-    {
-        let page = self.shared.read(key, read).await?;
+    pub(super) async fn read(&self, client: &RegionClient, query: &Query, consistency: Consistency) -> Result<Records, ClientError> {
+        let page = self.shared.read(key_of(client, query, consistency), || client.page(query, consistency)).await?;
         if page.is_large() {
             // Each reader converts the page. Between two of them, the threads send responses and serve small requests.
             let _turn = self.hand_over.lock().await;

@@ -7,7 +7,7 @@ use hivemind_types::time::Time;
 
 use super::{FileJobs, Outcome, start_job};
 use crate::model::StreamName;
-use crate::request::operation::Rules;
+use crate::request::Rules;
 use crate::storage::{FileError, ReadError};
 use crate::stream::map::StreamMap;
 use crate::stream::{Mending, MendingError, Stream};

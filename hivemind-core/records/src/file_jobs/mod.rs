@@ -10,7 +10,7 @@ use std::time::Duration;
 use hivemind_types::caught_panic::catch_panic;
 use hivemind_types::time::Time;
 
-use crate::request::operation::Rules;
+use crate::request::Rules;
 use crate::storage::{FileError, Files, Part};
 use crate::stream::Stream;
 use crate::stream::map::{MapName, StreamMap};

@@ -1,23 +1,21 @@
 //! What the leader checks before it appends a command: the rights of its sender, and the room in the region.
 
-use hivemind_types::wire::codec;
-
 use super::room::Room;
 use super::stream_access::check_stream_access;
 use super::{audit, losses, protection, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{ConsumerScan, Revision, SESSIONS_TABLE, StreamName};
 use crate::request::access::{Access, AccessError};
-use crate::request::command::RegionResult;
-use crate::request::error::{Fault, RegionError};
-use crate::request::operation::{MAX_AUTHOR_BYTES, Operation, author_of_reader};
+use crate::request::error::Fault;
+use crate::request::limits::{MAX_AUTHOR_BYTES, author_of_reader};
 use crate::request::outcome::GroupOutcome;
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Transaction;
+use crate::request::{NeededRight, Operation, Refusal, Rules, wire};
 use crate::state::data::RegionData;
 
-fn denied(error: impl Into<RegionError>) -> GroupOutcome {
-    GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error.into())).into() }
+fn denied(error: impl Into<Refusal>) -> GroupOutcome {
+    GroupOutcome::Denied { result: wire::encode_result(Err(error.into())).into() }
 }
 
 fn check_author(author: &str, stream: &str, access: &Access<'_>) -> Result<(), GroupOutcome> {
@@ -26,7 +24,7 @@ fn check_author(author: &str, stream: &str, access: &Access<'_>) -> Result<(), G
 
 fn check_name(stream: &StreamName) -> Result<(), GroupOutcome> {
     if stream.as_str() == SESSIONS_TABLE {
-        return Err(denied(RegionError::unsuitable(stream, "only `hivemind session` changes this table")));
+        return Err(denied(Refusal::unsuitable(stream, "only `hivemind session` changes this table")));
     }
     Ok(())
 }
@@ -57,9 +55,10 @@ impl<'a> Admission<'a> {
     }
 
     /// Refuses a command that needs a lost record. Applying it cannot do that, because a restart may find an acknowledged command's record lost.
-    fn check_losses(&self, operation: &Operation) -> Result<(), RegionError> {
-        let (Operation::Fetch { stream, .. } | Operation::Purge { stream, .. } | Operation::Transact(Transaction { table: stream, .. }, _)) =
-            operation
+    fn check_losses(&self, operation: &Operation) -> Result<(), Refusal> {
+        let (Operation::Fetch { stream, .. }
+        | Operation::Purge { stream, .. }
+        | Operation::Transact { transaction: Transaction { table: stream, .. }, .. }) = operation
         else {
             return Ok(());
         };
@@ -70,12 +69,12 @@ impl<'a> Admission<'a> {
             Operation::Fetch { consumer, settled, max: 1.., .. } if settled.is_empty() => {
                 stream.consumer_has_records(consumer, &mut ConsumerScan::default(), self.data.streams.consumer_room()).map(drop)
             }
-            Operation::Transact(transaction, _) => transaction::outcome_of(self.data, transaction).map(drop),
+            Operation::Transact { transaction, .. } => transaction::outcome_of(self.data, transaction).map(drop),
             Operation::Purge { .. } => stream.records.check(lost).map_err(Fault::from),
             _ => Ok(()),
         };
         match checked.map_err(Fault::refusal) {
-            Err(Ok(error)) if error.is_about_lost_records() => Err(error),
+            Err(Ok(lost @ Refusal::LostRecords(_))) => Err(lost),
             _ => Ok(()),
         }
     }
@@ -83,7 +82,9 @@ impl<'a> Admission<'a> {
     pub(crate) fn admit(&self, operation: &Operation) -> Result<(), GroupOutcome> {
         let streams = &self.data.streams;
         let access = self.access;
-        if operation.rules() > streams.rules() {
+        // All voters must be able to decode it. The rules of the region stand for the features that have added them.
+        let is_enabled = |feature: &&str| Rules::of(feature).is_some() || access.has_feature(feature);
+        if operation.rules() > streams.rules() || !operation.features().iter().all(is_enabled) {
             return Err(GroupOutcome::Invalid);
         }
         check_stream_access(streams, operation, access).map_err(denied)?;
@@ -119,7 +120,6 @@ impl<'a> Admission<'a> {
                 if *is_new { self.room.check(None) } else { Ok(()) }
             }
             Operation::DeleteStream { stream } | Operation::Renew { stream, .. } => check_name(stream),
-            Operation::KeepVersions { .. } | Operation::ProtectLog { .. } => Ok(()),
             Operation::Once { step, operation, .. } => self.admit_step(step, operation),
             Operation::SaveAnswer { request, .. } => request.check_answer_access(access).map_err(denied),
             // Voters of earlier versions could not decode a consumer with the reserved name.
@@ -132,7 +132,7 @@ impl<'a> Admission<'a> {
                 [consumer, stream].into_iter().try_for_each(check_name)?;
                 check_author(author_of_reader(reader), stream.as_str(), access)
             }
-            Operation::Session { author, .. } | Operation::Transact(_, author) if author.len() > MAX_AUTHOR_BYTES => {
+            Operation::Session { author, .. } | Operation::Transact { author, .. } if author.len() > MAX_AUTHOR_BYTES => {
                 Err(GroupOutcome::Invalid)
             }
             Operation::Session { owner: Some(owner), .. } if !access.has_credential(Some(owner.credential)) => {
@@ -142,8 +142,8 @@ impl<'a> Admission<'a> {
                 sessions.check_access(streams, command, author, access).map_err(denied)?;
                 check_author(author, SESSIONS_TABLE, access)
             }
-            Operation::Transact(transaction, _) if transaction.only_reads() => Err(GroupOutcome::Invalid),
-            Operation::Transact(transaction, author) => {
+            Operation::Transact { transaction, .. } if transaction.only_reads() => Err(GroupOutcome::Invalid),
+            Operation::Transact { transaction, author } => {
                 transaction::check_access(streams, transaction, access).map_err(denied)?;
                 transaction.acquiring_sessions().try_for_each(|id| sessions.owners.check(streams, id, author, access)).map_err(denied)?;
                 check_name(&transaction.table)?;
@@ -151,18 +151,22 @@ impl<'a> Admission<'a> {
                 if transaction.adds_data() { self.room.check(Some(&transaction.table)) } else { Ok(()) }
             }
             // Runs have limits of their own, and may be needed to free a disk.
-            Operation::Runs(command) => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
+            Operation::Runs { command } => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
             Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
                 losses::check_salvage(streams, self.jobs, stream).map_err(denied)
             }
-            Operation::WriteQueued(batch) if !access.is_from_queue_of(&batch.host) => Err(GroupOutcome::Invalid),
-            Operation::WriteQueued(batch) if batch.events.is_empty() && batch.author.len() <= MAX_AUTHOR_BYTES => Ok(()),
-            Operation::WriteQueued(batch) => {
-                batch.check(access).map_err(denied)?;
+            Operation::WriteQueued { batch } if !access.is_from_queue_of(&batch.host) => Err(GroupOutcome::Invalid),
+            Operation::WriteQueued { batch } if batch.events.is_empty() && batch.author.len() <= MAX_AUTHOR_BYTES => Ok(()),
+            Operation::WriteQueued { batch } => {
+                batch.check_sendable(access).map_err(denied)?;
                 self.admit(&batch.to_write())
             }
             Operation::ReportQueue { host, .. } => access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid),
-            Operation::Upkeep(_) => Err(GroupOutcome::Invalid),
+            _ => match operation.needed_right() {
+                NeededRight::On(..) => Ok(()),
+                // An operation whose own rules are missing above must not be open to all.
+                NeededRight::OwnRules | NeededRight::Leader => Err(GroupOutcome::Invalid),
+            },
         }
     }
 }

@@ -2,18 +2,15 @@
 
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::codec;
 use hivemind_types::wire::run::RunId;
 
 use super::{losses, queued_writes, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, StreamConfig, StreamName};
-use crate::request::command::RegionResult;
-use crate::request::error::{Fault, RegionError};
-use crate::request::later::{self, ResultWithRecords};
-use crate::request::operation::{Operation, Rules, Upkeep};
+use crate::request::error::Fault;
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Outcome;
+use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
 use crate::state::data::RegionData;
 use crate::state::receipts::Receipt;
 use crate::state::run_table::RunEffects;
@@ -34,7 +31,7 @@ pub(crate) struct Applier<'a> {
 impl Applier<'_> {
     /// Like [`Applier::decide`], with a refusal as a result.
     pub(crate) fn result_of(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, ReadError> {
-        self.decide(operation, now).or_else(|fault| Ok(codec::encode(&RegionResult::Refused(fault.refusal()?))))
+        self.decide(operation, now).or_else(|fault| Ok(wire::encode_result(Err(fault.refusal()?))))
     }
 
     /// Returns the encoded result. After [`Fault::Unreadable`], a part of the operation may be applied.
@@ -46,7 +43,7 @@ impl Applier<'_> {
             self.data.last_time = now;
         }
         within_limits?;
-        let written = |first, written| Ok(codec::encode(&RegionResult::Written { first, written }));
+        let written = |first, count| Ok(wire::encode_result(Ok(Reply::Written(Written { first, count }))));
         let mut last = self.data.streams.revision();
         match operation {
             Operation::ConfigureStream { stream, config, is_new } => self.data.streams.configure(stream, config, is_new, now)?,
@@ -70,7 +67,7 @@ impl Applier<'_> {
             Operation::Renew { stream, subject, revision, lifetime_ms } => {
                 self.data.streams.change(&stream, |stream| stream.renew(&subject, revision, lifetime_ms, now))?;
             }
-            Operation::Transact(transaction, author) => {
+            Operation::Transact { transaction, author } => {
                 let author = self.data.last_author.share(&author);
                 let outcome = transaction::apply(self.data, &transaction, &author, now)?;
                 return Ok(self.keep_outcome(&transaction.table, outcome, now));
@@ -93,9 +90,7 @@ impl Applier<'_> {
             }
             Operation::ConfigureConsumer { stream, consumer, config, start } => {
                 if self.data.streams.are_consumers_full() && self.data.streams.find(&stream)?.consumer(&consumer).is_err() {
-                    return Err(
-                        RegionError::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES }.into()
-                    );
+                    return Err(Refusal::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES }.into());
                 }
                 self.data
                     .streams
@@ -112,19 +107,16 @@ impl Applier<'_> {
                     .data
                     .streams
                     .change_consumer(stream.clone(), consumer, |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
-                let result = RegionResult::Fetched { deliveries, has_gap, timeout_ms };
-                return Ok(if with_records {
-                    later::encode(&ResultWithRecords { stream, result, records: Vec::new() })
-                } else {
-                    codec::encode(&result)
-                });
+                let fetched = Fetched { deliveries, records: Vec::new(), has_gap, timeout_ms };
+                let reply = if with_records { Reply::FetchedWithRecords { stream, fetched } } else { Reply::Fetched(fetched) };
+                return Ok(wire::encode_result(Ok(reply)));
             }
             Operation::Extend { stream, consumer, reader, revisions } => {
                 self.data
                     .streams
                     .change_consumer(stream, consumer, |stream, consumer| Ok(stream.extend(consumer, &reader, &revisions, now)?))?;
             }
-            Operation::Runs(command) => {
+            Operation::Runs { command } => {
                 let mut effects = RunEffects::default();
                 let sent = self.data.runs.apply(command, RunId(last.next().0), now, &mut effects)?;
                 self.record_runs(effects, now)?;
@@ -141,18 +133,16 @@ impl Applier<'_> {
                 losses::give_up(self.data, &stream, &revisions, now)?;
                 self.note_loss_changed(stream);
             }
-            Operation::WriteQueued(batch) => return written(last.next(), queued_writes::apply(self.data, *batch, now)?),
+            Operation::WriteQueued { batch } => return written(last.next(), queued_writes::apply(self.data, *batch, now)?),
             Operation::ReportQueue { host, length } => self.data.queues.set_length(&host, length, now),
-            Operation::Upkeep(Upkeep::Begin(rules)) => self.data.begin_rules(rules),
-            Operation::Upkeep(Upkeep::BeginTerm) => {
-                self.data.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) })
-            }
-            Operation::Upkeep(Upkeep::Expire) => self.expire(now)?,
-            Operation::Upkeep(Upkeep::TrimHistory { bytes }) => self.data.streams.trim_history(bytes)?,
-            Operation::Upkeep(Upkeep::MarkLost(streams)) => self.mark_lost(streams),
-            Operation::Upkeep(Upkeep::RenewTies(ties)) => self.data.sessions.set_ties(ties),
+            Operation::BeginRules { rules } => self.data.begin_rules(rules),
+            Operation::BeginTerm {} => self.data.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) }),
+            Operation::Expire {} => self.expire(now)?,
+            Operation::TrimHistory { bytes } => self.data.streams.trim_history(bytes)?,
+            Operation::MarkLost { streams } => self.mark_lost(streams),
+            Operation::RenewTies { ties } => self.data.sessions.set_ties(ties),
         }
-        Ok(codec::encode(&RegionResult::Done))
+        Ok(wire::encode_result(Ok(Reply::Done)))
     }
 
     /// Applies an operation, unless its step has a receipt.
@@ -162,7 +152,7 @@ impl Applier<'_> {
             return self.decide(operation, now);
         }
         if let Some(result) = self.data.receipts.result_of(step) {
-            return Ok(later::mark_as_repeated(result));
+            return Ok(wire::mark_as_repeated(result));
         }
         let receipt = match self.decide(operation, now) {
             Ok(result) => {
@@ -172,9 +162,7 @@ impl Applier<'_> {
                 Receipt { result: result.as_slice().into(), refused_attempt: None }
             }
             // The client takes a refusal as final. So a delayed copy of its request must not succeed.
-            Err(Fault::Refused(error)) => {
-                Receipt { result: codec::encode(&RegionResult::Refused(error)).into(), refused_attempt: Some(step.attempt) }
-            }
+            Err(Fault::Refused(error)) => Receipt { result: wire::encode_result(Err(error)).into(), refused_attempt: Some(step.attempt) },
             Err(unreadable) => return Err(unreadable),
         };
         let result = receipt.result.to_vec();
@@ -184,14 +172,14 @@ impl Applier<'_> {
 
     /// Returns the encoded outcome of a transaction without its entries, which is small enough for all voters to remember.
     fn keep_outcome(&mut self, table: &StreamName, mut outcome: Outcome, now: Timestamp) -> Vec<u8> {
-        let whole = later::encode_outcome(table, &outcome);
+        let whole = wire::encode_outcome(table, &outcome);
         if outcome.returned.is_empty() {
             return whole;
         }
         for returned in &mut outcome.returned {
             returned.entry = None;
         }
-        let result = later::encode_outcome(table, &outcome);
+        let result = wire::encode_outcome(table, &outcome);
         self.data.receipts.keep_whole_result(&result, whole, now);
         result
     }

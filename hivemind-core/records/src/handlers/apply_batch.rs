@@ -4,12 +4,10 @@
 
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::codec;
 
 use super::apply::Applier;
 use crate::model::{NewRecord, Revision, SESSIONS_TABLE, StreamName};
-use crate::request::command::RegionResult;
-use crate::request::operation::Operation;
+use crate::request::{Operation, Reply, Written, wire};
 use crate::state::data::RegionData;
 use crate::storage::ReadError;
 use crate::stream::map::StreamMap;
@@ -72,11 +70,11 @@ fn write_all(
             let Operation::Write { records, author, .. } = write else { unreachable!("the caller passes only writes") };
             let first = Revision(last.0 + 1);
             let result = match stream.write(records, &authors.share(&author), &mut last, now) {
-                Ok(written) => RegionResult::Written { first, written },
-                Err(fault) => RegionResult::Refused(fault.refusal()?),
+                Ok(count) => Ok(Reply::Written(Written { first, count })),
+                Err(fault) => Err(fault.refusal()?),
             };
             encoded.clear();
-            codec::encode_into(&result, &mut encoded);
+            wire::encode_result_into(result, &mut encoded);
             on_result(&encoded);
         }
         stream.chunk = RecordChunk::default();

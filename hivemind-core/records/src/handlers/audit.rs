@@ -2,9 +2,9 @@
 
 use super::protection::{KeyChange, changed_keys};
 use crate::model::{PROTECTED, StreamName};
+use crate::request::Operation;
 use crate::request::access::Access;
 use crate::request::key_rights::guard;
-use crate::request::operation::Operation;
 use crate::request::protection::{AUDIT_CHANGE, AUDIT_READ, prefix_meets_path};
 use crate::request::transaction::Step;
 use crate::stream::map::StreamMap;
@@ -35,7 +35,7 @@ pub(crate) fn log_read<'a>(streams: &StreamMap, name: &StreamName, keys: impl It
 pub(crate) fn log_reads_of(streams: &StreamMap, operation: &Operation, access: &Access<'_>) {
     let paths = |table| streams.get(table).and_then(|table| table.protected()).unwrap_or_default().iter().map(String::as_str);
     match operation {
-        Operation::Transact(transaction, _) if transaction.returns_keys => {
+        Operation::Transact { transaction, .. } if transaction.returns_keys => {
             let mut keys = Vec::new();
             for (text, step) in &transaction.steps {
                 match step {

@@ -121,8 +121,7 @@ pub(crate) fn folder(
 }
 
 /// The number of records that were written between each two of these times, as far as the stream still has them.
-pub(crate) fn written(streams: &Streams, name: &StreamName, times: &[Timestamp], access: &Access<'_>) -> Result<Vec<u64>, Fault> {
-    streams.rights(access, Right::Read, name)?;
+pub(crate) fn written(streams: &Streams, name: &StreamName, times: &[Timestamp]) -> Result<Vec<u64>, Fault> {
     let stream = streams.find(name)?;
     let end = stream.records.down_from(stream.last).next().transpose()?.map_or(0, |last| last.ordinal + 1);
     let mut ordinals = Vec::new();

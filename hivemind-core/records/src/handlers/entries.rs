@@ -3,9 +3,10 @@
 use hivemind_types::wire::grants::Right;
 
 use crate::model::{MAX_ANSWER_BYTES, Subject};
+use crate::request::Refusal;
 use crate::request::access::Access;
 use crate::request::entries::{Entries, EntryQuery};
-use crate::request::error::{Fault, RegionError};
+use crate::request::error::Fault;
 use crate::state::streams::Streams;
 
 /// The maximum number of keys that one query looks at, including deleted ones.
@@ -28,7 +29,7 @@ pub(crate) fn read_page(streams: &Streams, query: &EntryQuery, access: &Access<'
         return Ok(Entries { entries: vec![table.entry(found, query.with_values)?], changed: through, through, next: None });
     }
     if through > streams.revision() || streams.revisions.is_undone(through) || !table.history.reaches(through) {
-        return Err(RegionError::Conflict { subject: Subject::prefix(query.table.as_str()), found: streams.revision() }.into());
+        return Err(Refusal::Conflict { subject: Subject::prefix(query.table.as_str()), found: streams.revision() }.into());
     }
     rights.check_list(&query.text)?;
     if !query.is_prefix {

@@ -8,15 +8,15 @@ use hivemind_types::wire::region::RegionName;
 
 use crate::model::{EVENTS, Record, StreamConfig, StreamName, Subject};
 use crate::request::access::Access;
-use crate::request::error::{Fault, RegionError};
-use crate::request::operation::Operation;
+use crate::request::error::Fault;
+use crate::request::{Operation, Refusal};
 use crate::stream::map::StreamMap;
 
 /// Whether a host creates the stream with its default limits, or only appends events under its own name. Neither needs a grant.
 ///
 /// # Errors
-/// [`RegionError::InvalidSubject`] if a subject begins with the name of a host, but has upper-case letters there.
-pub(crate) fn is_own_event(streams: &StreamMap, command: &Operation, access: &Access<'_>) -> Result<bool, RegionError> {
+/// [`Refusal::InvalidSubject`] if a subject begins with the name of a host, but has upper-case letters there.
+pub(crate) fn is_own_event(streams: &StreamMap, command: &Operation, access: &Access<'_>) -> Result<bool, Refusal> {
     let host = access.host().map(NodeName::as_str);
     match command {
         _ if access.region() != RegionName::GLOBAL => Ok(false),
@@ -48,12 +48,12 @@ fn first_token(subject: &Subject) -> &str {
     subject.as_str().split('.').next().unwrap_or_default()
 }
 
-fn check_spelling(subject: &Subject) -> Result<(), RegionError> {
+fn check_spelling(subject: &Subject) -> Result<(), Refusal> {
     let token = first_token(subject);
     if !token.bytes().any(|byte| byte.is_ascii_uppercase()) {
         return Ok(());
     }
     let Ok(name) = NodeName::new(&token.to_ascii_lowercase()) else { return Ok(()) };
     let reason = format!("an event begins with the name of a host, which is lower case; write {name}{}", &subject.as_str()[token.len()..]);
-    Err(RegionError::InvalidSubject { text: subject.as_str().into(), reason })
+    Err(Refusal::InvalidSubject { text: subject.as_str().into(), reason })
 }

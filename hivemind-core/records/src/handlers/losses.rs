@@ -4,8 +4,9 @@ use hivemind_types::time::Timestamp;
 
 use crate::file_jobs::FileJobs;
 use crate::model::{Entry, Revision, RevisionSet, SESSIONS_TABLE, StreamName};
-use crate::request::error::{Fault, RegionError};
+use crate::request::error::Fault;
 use crate::request::session::Session;
+use crate::request::{LostRecords, Refusal};
 use crate::state::data::RegionData;
 use crate::state::streams::Streams;
 use crate::storage::{FileError, ReadError};
@@ -27,16 +28,13 @@ pub(crate) fn entries_for_salvage(streams: &Streams, stream: &StreamName, wanted
 }
 
 /// As the leader, refuses a salvage while a voter may still have the records.
-pub(crate) fn check_salvage(streams: &StreamMap, jobs: Option<&FileJobs>, name: &StreamName) -> Result<(), RegionError> {
+pub(crate) fn check_salvage(streams: &StreamMap, jobs: Option<&FileJobs>, name: &StreamName) -> Result<(), Refusal> {
     let records = &streams.find(name)?.records;
     let is_confirmed = jobs.is_some_and(|jobs| jobs.is_loss_confirmed) && records.missing.revisions == records.lost;
     if records.lost.is_empty() || is_confirmed {
         return Ok(());
     }
-    Err(RegionError::about_lost(format!(
-        "not every voter has answered whether it has the lost records of {name}, so a salvage must wait; start the voters that are down, or \
-         remove them with `hivemind member delete NAME`"
-    )))
+    Err(LostRecords::Unconfirmed { stream: name.clone() }.into())
 }
 
 /// Takes those records of a backup that are lost. Returns their number.
@@ -51,9 +49,7 @@ pub(crate) fn restore(streams: &mut Streams, name: &StreamName, mut entries: Vec
 /// Continues without the lost records, if these are still the ones that the operator has seen.
 pub(crate) fn give_up(data: &mut RegionData, name: &StreamName, revisions: &RevisionSet, now: Timestamp) -> Result<(), Fault> {
     if revisions.is_empty() || data.streams.find(name)?.records.lost != *revisions {
-        return Err(
-            RegionError::about_lost(format!("the lost records of {name} have changed; look at them again before the salvage")).into()
-        );
+        return Err(LostRecords::Changed { stream: name.clone() }.into());
     }
     // A session must not end with its description, because that would free its locks.
     let description = || serde_json::to_vec(&Session::default()).expect("texts and numbers are valid JSON").into();

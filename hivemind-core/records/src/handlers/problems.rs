@@ -7,7 +7,7 @@ use hivemind_types::time::Timestamp;
 use super::room::Room;
 use crate::file_jobs::{FileJobs, Obstacle};
 use crate::model::{Record, StreamName};
-use crate::request::later::Loss;
+use crate::request::reply_parts::Loss;
 use crate::state::data::RegionData;
 use crate::state::streams::MAX_CONSUMER_BYTES;
 use crate::stream::Stream;

@@ -1,9 +1,8 @@
 //! Refuses commands that would end the protection of a path as a side effect.
 
 use crate::model::{PROTECTED, REGISTRY, StreamName};
-use crate::request::error::RegionError;
-use crate::request::operation::Operation;
 use crate::request::transaction::{Step, Transaction};
+use crate::request::{Operation, Prohibition, Refusal};
 
 /// What the tool of version 0.1.1 and Consul's port make of a mark, because they escape its empty part.
 const ESCAPED_MARK: &str = ".protected/∅/";
@@ -22,7 +21,7 @@ pub(super) fn changed_keys(operation: &Operation) -> impl Iterator<Item = KeyCha
         Operation::Write { stream: table, records, .. } => {
             written = Some(records.iter().map(|record| KeyChange { table, key: record.subject.as_str(), is_deletion: record.is_deletion }));
         }
-        Operation::Transact(Transaction { table, steps: all, .. }, _) => {
+        Operation::Transact { transaction: Transaction { table, steps: all, .. }, .. } => {
             let changes = all.iter().filter(|(_, step)| matches!(step, Step::Set(..) | Step::Delete(_)));
             steps = Some(changes.map(|(key, step)| KeyChange { table, key, is_deletion: matches!(step, Step::Delete(_)) }));
         }
@@ -32,17 +31,16 @@ pub(super) fn changed_keys(operation: &Operation) -> impl Iterator<Item = KeyCha
 }
 
 /// Refuses what would end a protection as a side effect, now or later.
-pub(crate) fn check_marks(operation: &Operation) -> Result<(), RegionError> {
+pub(crate) fn check_marks(operation: &Operation) -> Result<(), Refusal> {
     if changed_keys(operation).any(|change| !change.is_deletion && change.key.starts_with(ESCAPED_MARK)) {
-        let reason = "this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later";
-        return Err(RegionError::denial(reason.to_owned()));
+        return Err(Prohibition::OpeningImport.into());
     }
     match operation {
         Operation::Write { stream, records, .. } => records
             .iter()
             .try_for_each(|record| check_mark(stream, record.subject.as_str(), record.is_deletion || record.lifetime_ms.is_some())),
         Operation::Renew { stream, subject: key, .. } | Operation::Purge { stream, key, .. } => check_mark(stream, key.as_str(), true),
-        Operation::Transact(transaction, _) => transaction.steps.iter().try_for_each(|(key, step)| {
+        Operation::Transact { transaction, .. } => transaction.steps.iter().try_for_each(|(key, step)| {
             let may_end = match step {
                 // A transaction of this one step is what the tool sends for `--off`.
                 Step::Delete(_) => transaction.steps.len() > 1,
@@ -56,13 +54,13 @@ pub(crate) fn check_marks(operation: &Operation) -> Result<(), RegionError> {
     }
 }
 
-fn check_mark(table: &StreamName, key: &str, may_end: bool) -> Result<(), RegionError> {
+fn check_mark(table: &StreamName, key: &str, may_end: bool) -> Result<(), Refusal> {
     let Some(path) = key.strip_prefix(PROTECTED) else { return Ok(()) };
     if table.as_str() == REGISTRY {
-        return Err(RegionError::unsuitable(table, "its keys cannot be protected, because DNS servers and web-hooks read all"));
+        return Err(Refusal::unsuitable(table, "its keys cannot be protected, because DNS servers and web-hooks read all"));
     }
     if may_end {
-        return Err(RegionError::denial(format!("only `hivemind kv protect {path} --off` ends the protection of a path")));
+        return Err(Prohibition::EndOfPathProtection { path: path.into() }.into());
     }
     Ok(())
 }

@@ -1,18 +1,17 @@
-//! Answers the queries that can wait for a change.
+//! Answers queries.
 
 use std::sync::Arc;
 
 use hivemind_types::wire::grants::Right;
 
-use super::audit;
+use super::{audit, browse, entries, host_events, transaction};
 use crate::model::{MAX_ANSWER_BYTES, PROTECTED, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter};
 use crate::request::access::Access;
-use crate::request::error::{Fault, RegionError};
-use crate::request::query::{RegionAnswer, RegionQuery};
+use crate::request::error::Fault;
+use crate::request::key_rights::KeyRights;
 use crate::request::runs::RunQuery;
+use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply};
 use crate::state::data::RegionData;
-use crate::state::protected_logs::ProtectedLogs;
-use crate::state::run_table::RunTable;
 use crate::state::streams::Streams;
 use crate::storage::ReadError;
 use crate::stream::Stream;
@@ -100,7 +99,7 @@ impl Stream {
 
 /// The result of a search.
 enum Search<P> {
-    Ended(RegionAnswer),
+    Ended(Reply),
     /// Nothing matches up to this position.
     Paused(P),
 }
@@ -108,49 +107,69 @@ enum Search<P> {
 /// Answers the queries of one sender.
 pub(crate) struct Reader<'a> {
     streams: &'a Streams,
-    protected_logs: &'a ProtectedLogs,
-    runs: &'a RunTable,
+    data: &'a RegionData,
     access: &'a Access<'a>,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(data: &'a RegionData, access: &'a Access<'a>) -> Self {
-        Reader { streams: &data.streams, protected_logs: &data.protected_logs, runs: &data.runs, access }
+        Reader { streams: &data.streams, data, access }
     }
 
     /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
-    pub(crate) fn answer(&self, query: &mut RegionQuery, may_wait: bool) -> Result<Option<RegionAnswer>, ReadError> {
-        self.answer_at(query, may_wait, None).or_else(|fault| Ok(Some(RegionAnswer::Refused(fault.refusal()?))))
+    pub(crate) fn answer(&self, query: &mut Query, may_wait: bool) -> Result<Option<Result<Reply, Refusal>>, ReadError> {
+        match self.answer_at(query, may_wait, None) {
+            Ok(reply) => Ok(reply.map(Ok)),
+            Err(fault) => Ok(Some(Err(fault.refusal()?))),
+        }
     }
 
-    /// `at`: the revision at which [`RegionQuery::Newest`] reads, if it is not the last one.
-    pub(crate) fn answer_at(&self, query: &mut RegionQuery, may_wait: bool, at: Option<Revision>) -> Result<Option<RegionAnswer>, Fault> {
+    /// Checks the right that the declaration of a query names. Returns the rights on single keys.
+    fn check_rights<'r>(&'r self, query: &Query, stream: &'r StreamName, right: Right) -> Result<KeyRights<'r>, Refusal> {
+        let rights = self.streams.rights_for_key(self.access, right, stream, query.key_prefix())?;
+        if matches!(query, Query::Newest { .. } | Query::Records { .. } | Query::Exact { .. } | Query::RevisionBefore { .. }) {
+            self.data.protected_logs.check_access(self.streams, stream, self.access)?;
+        }
+        if let Query::Newest { prefix, .. } = query {
+            rights.check_list(prefix)?;
+        }
+        match query {
+            // A list leaves out what the sender may not read. One key must not seem to be missing.
+            Query::Newest { filter, .. } | Query::Records { filter, .. } => {
+                if let Some(key) = filter.only_subject('/') {
+                    rights.check(key.as_str())?;
+                }
+            }
+            // These check each key that they return.
+            Query::Exact { .. } | Query::ListEntries { .. } | Query::ListFolder { .. } => {}
+            // These return no keys.
+            Query::Consumers { .. }
+            | Query::Versions { .. }
+            | Query::IsProtected { .. }
+            | Query::CountRecords { .. }
+            | Query::RevisionBefore { .. } => {}
+            _ => rights.check_prefix("")?,
+        }
+        Ok(rights)
+    }
+
+    /// `at`: the revision at which [`Query::Newest`] reads, if it is not the last one.
+    fn answer_at(&self, query: &mut Query, may_wait: bool, at: Option<Revision>) -> Result<Option<Reply>, Fault> {
         let access = self.access;
         let may_read = |stream: &StreamName| self.streams.rights(access, Right::Read, stream).map(drop);
-        let needed = query.needed_right();
-        let rights =
-            needed.as_ref().map(|(stream, right)| self.streams.rights_for_key(access, *right, stream, query.key_prefix())).transpose()?;
-        if let RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. } | RegionQuery::Exact { stream, .. } = &*query {
-            self.protected_logs.check_access(self.streams, stream, access)?;
-        }
+        let needed = match query.needed_right() {
+            NeededRight::On(stream, right) => Some((stream.clone(), right)),
+            NeededRight::OwnRules => None,
+            NeededRight::Leader => unreachable!("only operations are reserved for the leader"),
+        };
+        let rights = needed.as_ref().map(|(stream, right)| self.check_rights(query, stream, *right)).transpose()?;
         // With a grant on a path alone, a reader still needs its marks for an export.
         let asks_for_marks = query.key_prefix().starts_with(&PROTECTED[..PROTECTED.len() - 1]);
         let is_visible = &|key: &Subject| {
             rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()) || (asks_for_marks && rights.is_concerned_by(key.as_str())))
         };
-        if let (Some(rights), RegionQuery::Newest { prefix, .. }) = (&rights, &*query) {
-            rights.check_list(prefix)?;
-        }
-        match (&rights, &*query) {
-            // A list leaves out what the sender may not read. One key must not seem to be missing.
-            (Some(rights), RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. }) => {
-                filter.only_subject('/').map_or(Ok(()), |key| rights.check(key.as_str()))?
-            }
-            (None, _) | (_, RegionQuery::Exact { .. } | RegionQuery::Consumers { .. }) => {}
-            (Some(rights), _) => rights.check_prefix("")?,
-        }
         let answer = match query {
-            RegionQuery::Newest { stream, filter, prefix, after, limit } => {
+            Query::Newest { stream, filter, prefix, after, limit } => {
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
@@ -158,18 +177,16 @@ impl<'a> Reader<'a> {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
-                        RegionAnswer::Continue { query: Box::new(query.clone()), through: Some(at.unwrap_or(self.streams.revision())) }
+                        Reply::Continue { query: Box::new(query.clone()), through: Some(at.unwrap_or(self.streams.revision())) }
                     }
                 }
             }
-            RegionQuery::Records { stream, from: from @ ReadStart::Newest, wait: true, .. }
-                if may_wait && !self.streams.contains_key(stream) =>
-            {
+            Query::Records { stream, from: from @ ReadStart::Newest, wait: true, .. } if may_wait && !self.streams.contains_key(stream) => {
                 // The first record may be written before the query is tried again.
                 *from = ReadStart::Oldest;
                 return Ok(None);
             }
-            RegionQuery::Records { stream, filter, from, limit, wait } => {
+            Query::Records { stream, filter, from, limit, wait } => {
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 match self.records(stream, filter, from, Records::new(*limit, is_visible), *wait && may_wait)? {
@@ -177,40 +194,77 @@ impl<'a> Reader<'a> {
                     Some(Search::Ended(answer)) => answer,
                     Some(Search::Paused(last)) => {
                         *from = ReadStart::After(last);
-                        RegionAnswer::Continue { query: Box::new(query.clone()), through: None }
+                        Reply::Continue { query: Box::new(query.clone()), through: None }
                     }
                 }
             }
-            RegionQuery::Exact { stream, revisions } => {
+            Query::Exact { stream, revisions } => {
                 let mut records = self.streams.find(stream)?.exact(revisions.iter().copied())?;
                 records.retain(|record| is_visible(&record.subject));
-                RegionAnswer::Records { records, through: self.streams.revision(), has_gap: false, has_more: false }
+                Reply::Page(Page { records, through: self.streams.revision(), has_gap: false, has_more: false })
             }
-            RegionQuery::ConsumerReady { stream, consumer, scan } => {
+            Query::ConsumerReady { stream, consumer, scan } => {
                 let stream = self.streams.find(stream)?;
                 let has_records = stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
                 let had_gap = stream.consumer(consumer)?.had_gap();
                 let next = if has_records { stream.consumer_next_record(consumer, scan)? } else { None };
-                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next, had_gap }));
+                return Ok((has_records || !may_wait).then(|| Reply::Ready(Readiness { has_records, scan: scan.clone(), next, had_gap })));
             }
-            RegionQuery::Runs(query) => {
-                if let RunQuery::List { filter, .. } = query {
-                    filter.check('.').map_err(|reason| RegionError::filter(filter, reason))?;
-                }
-                return Ok(self.runs.answer(query, may_wait)?.map(RegionAnswer::Runs));
+            Query::ListRuns { before, filter, limit } => {
+                filter.check('.').map_err(|reason| Refusal::filter(filter, reason))?;
+                let list = RunQuery::List { before: *before, filter: filter.clone(), limit: *limit };
+                return Ok(self.data.runs.answer(&list, may_wait)?.map(Reply::Runs));
             }
-            RegionQuery::Streams => {
-                RegionAnswer::Streams(self.streams.statuses().filter(|status| may_read(&status.name).is_ok()).collect())
+            &mut Query::FollowRun { id, after, wait } => {
+                return Ok(self.data.runs.answer(&RunQuery::Run { id, after, wait }, may_wait)?.map(Reply::Runs));
             }
-            RegionQuery::Consumers { stream } => RegionAnswer::Consumers(self.streams.find(stream)?.consumer_statuses()),
-            RegionQuery::FailedRecords { stream, consumer } => {
-                RegionAnswer::FailedRecords(self.streams.find(stream)?.consumer(consumer)?.failed().cloned().collect())
+            Query::At { revision, query } => return self.answer_at(query, false, Some(*revision)),
+            Query::ListEntries { query } => {
+                let page = entries::read_page(self.streams, query, access)?;
+                audit::log_read(self.streams, &query.table, page.entries.iter().map(|entry| entry.record.subject.as_str()), access);
+                Reply::Entries(page)
             }
-            RegionQuery::ReaderSecret { stream, consumer } => {
-                RegionAnswer::ReaderSecret(self.streams.find(stream)?.consumer(consumer)?.secret().cloned())
+            Query::ListFolder { stream, prefix, after, limit } => {
+                Reply::Folder(browse::folder(self.streams, stream, (prefix, after), *limit, access)?)
+            }
+            Query::ReadTransaction { transaction } => {
+                transaction::check_access(self.streams, transaction, access)?;
+                let outcome = transaction::outcome_of(self.data, transaction)?;
+                let entries = outcome.returned.iter().flat_map(|returned| &returned.entry);
+                audit::log_read(self.streams, &transaction.table, entries.map(|entry| entry.record.subject.as_str()), access);
+                Reply::Outcome(outcome)
+            }
+            Query::LastChanges { query } => Reply::Changes(browse::last_changes(self.streams, query, access)?),
+            Query::Versions { stream } => {
+                let table = self.streams.find(stream)?;
+                table.require_table("versions of keys")?;
+                Reply::Versions(table.versions())
+            }
+            Query::IsProtected { stream } => Reply::IsProtected(self.data.protected_logs.contains(self.streams, stream)),
+            Query::CountRecords { stream, times } => Reply::Counts(browse::written(self.streams, stream, times)?),
+            Query::RevisionBefore { stream, time } => {
+                let stream = self.streams.find(stream)?;
+                let revision = stream.revision_before((*time, Revision(0)))?;
+                Reply::Revision(if stream.records.len() == 0 { Revision(0) } else { revision })
+            }
+            Query::Losses {} => Reply::Losses(self.streams.losses().filter(|loss| may_read(&loss.stream).is_ok()).collect()),
+            Query::SavedAnswer { request } => {
+                request.check_answer_access(access)?;
+                Reply::SavedAnswer(self.data.receipts.answer_to(request))
+            }
+            Query::OwnEvent { subject } => Reply::OwnEvent(host_events::own_event(self.streams, subject, access)?),
+            Query::OwnSessions {} => Reply::OwnSessions(self.data.sessions.of_host(access)),
+            Query::Queues {} => Reply::Queues(self.data.queues.reports()),
+            Query::Streams {} => Reply::Streams(self.streams.statuses().filter(|status| may_read(&status.name).is_ok()).collect()),
+            Query::Consumers { stream } => Reply::Consumers(self.streams.find(stream)?.consumer_statuses()),
+            Query::FailedRecords { stream, consumer } => {
+                Reply::FailedRecords(self.streams.find(stream)?.consumer(consumer)?.failed().cloned().collect())
+            }
+            Query::ConsumerSecret { stream, consumer } => {
+                Reply::ReaderSecret(self.streams.find(stream)?.consumer(consumer)?.secret().cloned())
             }
         };
-        if let (Some((stream, _)), RegionAnswer::Records { records, .. }) = (&needed, &answer) {
+        if let (Some((stream, _)), Reply::Page(Page { records, .. })) = (&needed, &answer) {
             audit::log_read(self.streams, stream, records.iter().map(|record| record.subject.as_str()), access);
         }
         Ok(Some(answer))
@@ -225,9 +279,9 @@ impl<'a> Reader<'a> {
         at: Option<Revision>,
     ) -> Result<Search<Subject>, ReadError> {
         let (separator, through) = (stream.config.separator(), at.unwrap_or(self.streams.revision()));
-        let answer = |records, has_more| Ok(Search::Ended(RegionAnswer::Records { records, through, has_gap: false, has_more }));
+        let answer = |records, has_more| Ok(Search::Ended(Reply::Page(Page { records, through, has_gap: false, has_more })));
         if at.is_some_and(|at| at > self.streams.revision() || self.streams.revisions.is_undone(at) || !stream.history.reaches(at)) {
-            return Ok(Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false }));
+            return Ok(Search::Ended(Reply::Page(Page { records: Vec::new(), through, has_gap: true, has_more: false })));
         }
         if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
             let record = stream.stored(&Subject::prefix(filter.as_str()))?.map(|record| stream.load_for_reader(record)).transpose()?;
@@ -280,22 +334,22 @@ impl<'a> Reader<'a> {
                 return Ok(None);
             }
         }
-        Ok(Some(Search::Ended(RegionAnswer::Records { records: found.records, through, has_gap, has_more: last.is_some() })))
+        Ok(Some(Search::Ended(Reply::Page(Page { records: found.records, through, has_gap, has_more: last.is_some() }))))
     }
 }
 
 /// What must change before a query that waits can be answered.
-pub(crate) fn topics_of(streams: &StreamMap, query: &RegionQuery) -> Vec<RegionTopic> {
-    if let RegionQuery::Runs(RunQuery::Run { id, .. }) = query {
+pub(crate) fn topics_of(streams: &StreamMap, query: &Query) -> Vec<RegionTopic> {
+    if let Query::FollowRun { id, .. } = query {
         return vec![RegionTopic::Run(*id)];
     }
-    let (RegionQuery::Records { stream: name, .. } | RegionQuery::ConsumerReady { stream: name, .. }) = query else {
+    let (Query::Records { stream: name, .. } | Query::ConsumerReady { stream: name, .. }) = query else {
         return Vec::new();
     };
     let Some(stream) = streams.get(name) else { return vec![RegionTopic::Stream(name.clone())] };
     let (filter, consumer) = match query {
-        RegionQuery::ConsumerReady { consumer, .. } => (stream.consumers.get(consumer).map(Consumer::filter), Some(consumer)),
-        RegionQuery::Records { filter, .. } => (Some(filter), None),
+        Query::ConsumerReady { consumer, .. } => (stream.consumers.get(consumer).map(Consumer::filter), Some(consumer)),
+        Query::Records { filter, .. } => (Some(filter), None),
         _ => (None, None),
     };
     let records = filter.into_iter().flat_map(|filter| RegionTopic::of_filter(name, stream.config, filter));

@@ -5,38 +5,35 @@ use hivemind_types::time::Timestamp;
 use super::stream_access::check_stream_access;
 use crate::model::{DEFAULT_TABLE, MAX_BODY_BYTES, REGISTRY, SESSIONS_TABLE, StreamName};
 use crate::request::access::Access;
-use crate::request::error::{Fault, RegionError};
-use crate::request::operation::Operation;
+use crate::request::error::Fault;
 use crate::request::queue::{QueuedBatch, QueuedEvent};
+use crate::request::{Operation, Prohibition, Refusal};
 use crate::state::data::RegionData;
 use crate::stream::map::StreamMap;
 
-fn not_a_log(stream: &StreamName) -> RegionError {
-    RegionError::unsuitable(stream, "it is a table, and only a log takes queued events")
+fn not_a_log(stream: &StreamName) -> Refusal {
+    Refusal::unsuitable(stream, "it is a table, and only a log takes queued events")
 }
 
 impl QueuedBatch {
-    /// Checks all that does not depend on the data of the region. A host calls it before it queues the events, and the leader again.
-    ///
-    /// # Errors
-    /// Why the region refuses the events from a caller with these rights.
-    pub fn check(&self, access: &Access<'_>) -> Result<(), RegionError> {
+    /// See [`QueuedBatch::check`].
+    pub(crate) fn check_sendable(&self, access: &Access<'_>) -> Result<(), Refusal> {
         if [DEFAULT_TABLE, REGISTRY, SESSIONS_TABLE].contains(&self.stream.as_str()) {
             return Err(not_a_log(&self.stream));
         }
         if self.events.is_empty() {
-            return Err(RegionError::Empty);
+            return Err(Refusal::Empty);
         }
         let write = self.to_write();
         write.check_limits()?;
         check_stream_access(&StreamMap::default(), &write, access)?;
         if !access.may_act_as(&self.author, self.stream.as_str()) {
-            return Err(RegionError::denial(format!("only the right admin allows a write in the name of {}", self.author)));
+            return Err(Prohibition::OtherAuthor { author: self.author.to_string() }.into());
         }
         for QueuedEvent { subject, body, .. } in &self.events {
-            subject.check('.').map_err(|reason| RegionError::subject(subject, reason))?;
+            subject.check('.').map_err(|reason| Refusal::subject(subject, reason))?;
             if body.len() > MAX_BODY_BYTES {
-                return Err(RegionError::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 });
+                return Err(Refusal::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 });
             }
         }
         Ok(())

@@ -8,9 +8,8 @@
 
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
-use crate::request::error::RegionError;
-use crate::request::operation::Rules;
 use crate::request::outcome::GroupOutcome;
+use crate::request::{Refusal, Rules};
 use crate::state::streams::Streams;
 use crate::storage::DISK_RESERVE;
 use crate::stream::Stream;
@@ -87,11 +86,11 @@ impl<'a> Room<'a> {
     }
 
     /// Refuses a record that the size limit of its log would remove at once, together with all others.
-    pub(crate) fn check_record_sizes(&self, stream: &StreamName, records: &[NewRecord]) -> Result<(), RegionError> {
+    pub(crate) fn check_record_sizes(&self, stream: &StreamName, records: &[NewRecord]) -> Result<(), Refusal> {
         let limit = self.streams.get(stream).filter(|found| !found.config.is_table).and_then(|found| found.config.max_bytes);
         let Some(limit) = limit else { return Ok(()) };
         let Some(record) = records.iter().find(|record| record_size(&record.subject, record.body.len()) > limit) else { return Ok(()) };
-        Err(RegionError::BodyTooLarge { bytes: record.body.len() as u64, limit: limit.saturating_sub(record_size(&record.subject, 0)) })
+        Err(Refusal::BodyTooLarge { bytes: record.body.len() as u64, limit: limit.saturating_sub(record_size(&record.subject, 0)) })
     }
 
     /// The size of the history that must give way now. A little more goes, so that the next write does not need another command.

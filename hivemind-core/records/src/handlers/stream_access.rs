@@ -2,12 +2,11 @@
 
 use super::host_events;
 use crate::request::access::Access;
-use crate::request::error::RegionError;
-use crate::request::operation::Operation;
+use crate::request::{NeededRight, Operation, Refusal};
 use crate::stream::map::StreamMap;
 
-pub(crate) fn check_stream_access(streams: &StreamMap, operation: &Operation, access: &Access<'_>) -> Result<(), RegionError> {
-    let Some((stream, right)) = operation.needed_right() else { return Ok(()) };
+pub(crate) fn check_stream_access(streams: &StreamMap, operation: &Operation, access: &Access<'_>) -> Result<(), Refusal> {
+    let NeededRight::On(stream, right) = operation.needed_right() else { return Ok(()) };
     if host_events::is_own_event(streams, operation, access)? {
         return Ok(());
     }

@@ -7,8 +7,9 @@ use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 
 use crate::model::{Attributes, Entry, MAX_ANSWER_BYTES, NewRecord, PROTECTED, Record, Revision, StreamName, Subject};
+use crate::request::Refusal;
 use crate::request::access::Access;
-use crate::request::error::{Fault, RegionError, shown};
+use crate::request::error::{Fault, shown};
 use crate::request::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction};
 use crate::state::data::RegionData;
 use crate::state::sessions::Sessions;
@@ -127,7 +128,7 @@ impl Draft<'_> {
         let all = stored.filter(|key| !key.as_ref().is_ok_and(|key| self.last_writes.contains_key(key))).chain(written);
         let listed = all.filter(|key| !key.as_ref().is_ok_and(|key| key.as_str().starts_with(PROTECTED)));
         let mut keys = listed.take(limit + 1).collect::<Result<BTreeSet<_>, _>>()?;
-        RegionError::at_most("or more keys in one step of a transaction", keys.len(), limit)?;
+        Refusal::at_most("or more keys in one step of a transaction", keys.len(), limit)?;
         keys.retain(|key| self.written(key).is_none_or(|(record, _)| !record.is_deletion));
         Ok(keys)
     }
@@ -158,14 +159,14 @@ impl Draft<'_> {
             Step::Set(value, _) | Step::Acquire(value, _) | Step::Release(value, _) => value.body.clone(),
             Step::Get | Step::Check(_) | Step::Delete(_) => Bytes::new(),
         };
-        let key = Subject::new(text).map_err(|reason| RegionError::InvalidSubject { text: shown(text), reason: reason.to_string() })?;
+        let key = Subject::new(text).map_err(|reason| Refusal::InvalidSubject { text: shown(text), reason: reason.to_string() })?;
         self.table.check(&NewRecord::new(key.clone(), body.clone()))?;
         let found = self.get(&key)?;
         if let Step::Acquire(_, session) = step
             && found.as_ref().is_none_or(|found| found.attributes.holder.is_none())
         {
-            RegionError::at_most("keys that one session holds", self.table.held_by(*session).count() + 1, MAX_HELD.0)?;
-            RegionError::at_most("held keys in a table", self.table.held_count() + 1, MAX_HELD.1)?;
+            Refusal::at_most("keys that one session holds", self.table.held_by(*session).count() + 1, MAX_HELD.0)?;
+            Refusal::at_most("held keys in a table", self.table.held_count() + 1, MAX_HELD.1)?;
         }
         let has_body = match (step, found) {
             (Step::Set(..) | Step::Acquire(..) | Step::Release(..), Some(found)) => self.has_body(&key, found, &body)?,
@@ -201,8 +202,8 @@ impl Draft<'_> {
     }
 }
 
-pub(crate) fn check_access(streams: &StreamMap, transaction: &Transaction, access: &Access<'_>) -> Result<(), RegionError> {
-    RegionError::at_most("steps in a transaction", transaction.steps.len(), MAX_STEPS)?;
+pub(crate) fn check_access(streams: &StreamMap, transaction: &Transaction, access: &Access<'_>) -> Result<(), Refusal> {
+    Refusal::at_most("steps in a transaction", transaction.steps.len(), MAX_STEPS)?;
     for (text, step) in &transaction.steps {
         let rights = streams.rights_for_key(access, step.right(), &transaction.table, text)?;
         if matches!(step, Step::List | Step::DeleteAll) { rights.check_prefix(text)? } else { rights.check(text)? }
@@ -239,8 +240,8 @@ fn try_transaction(data: &RegionData, transaction: &Transaction, author: &Arc<st
             bytes += if has_value { table.size_of(*found)? as usize } else { 0 };
             outcome.returned.push(Returned { step: number, revision: found.revision, has_value, entry: None });
         }
-        RegionError::at_most("keys that a transaction returns", outcome.returned.len(), MAX_RETURNED)?;
-        RegionError::at_most("bytes that a transaction reads", bytes, MAX_ANSWER_BYTES as usize)?;
+        Refusal::at_most("keys that a transaction returns", outcome.returned.len(), MAX_RETURNED)?;
+        Refusal::at_most("bytes that a transaction reads", bytes, MAX_ANSWER_BYTES as usize)?;
     }
     if !outcome.failures.is_empty() {
         return Ok(Attempt { outcome: Outcome { returned: Vec::new(), ..outcome }, writes: Vec::new(), loss: None });

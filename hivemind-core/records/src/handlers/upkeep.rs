@@ -3,13 +3,11 @@
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::{codec, feature};
+use hivemind_types::wire::feature;
 
 use super::room::Room;
 use crate::request::access::AccessRules;
-use crate::request::command::RegionCommand;
-use crate::request::later::{self, LaterCommand};
-use crate::request::operation::Rules;
+use crate::request::{Operation, Rules, wire};
 use crate::state::data::RegionData;
 use crate::state::sessions::Sessions;
 use crate::stream::Stream;
@@ -29,22 +27,22 @@ pub(crate) fn due_command(data: &RegionData, time: Timestamp) -> Option<Vec<u8>>
         || max_idle.is_some_and(|max| time.0.saturating_sub(data.last_time.0) >= max)
         || data.receipts.wants_sweep(time)
         || data.streams.values().any(|stream| stream.wants_sweep(time));
-    is_due.then(|| codec::encode(&RegionCommand::Expire))
+    is_due.then(|| wire::encode_operation(&Operation::Expire {}))
 }
 
 /// Begins the rules of an enabled feature, or frees room.
 pub(crate) fn upkeep_command(rules: Rules, room: &Room<'_>, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
     let command = match rules {
-        Rules::First => has_feature(feature::RECORDS_2).then_some(LaterCommand::Upgrade),
-        Rules::Versions if has_feature(feature::SESSIONS) => Some(LaterCommand::BeginSessions),
-        Rules::Sessions if has_feature(feature::RECORDS_3) => Some(LaterCommand::BeginPacing),
-        _ => room.excess_history().map(|bytes| LaterCommand::TrimHistory { bytes }),
+        Rules::First => has_feature(feature::RECORDS_2).then_some(Operation::BeginRules { rules: Rules::Versions }),
+        Rules::Versions if has_feature(feature::SESSIONS) => Some(Operation::BeginRules { rules: Rules::Sessions }),
+        Rules::Sessions if has_feature(feature::RECORDS_3) => Some(Operation::BeginRules { rules: Rules::Paced }),
+        _ => room.excess_history().map(|bytes| Operation::TrimHistory { bytes }),
     };
-    command.as_ref().map(later::encode)
+    command.as_ref().map(wire::encode_operation)
 }
 
 /// Ends the sessions of hosts and credentials that are gone, or ties sessions to hosts that have returned.
 pub(crate) fn membership_command(sessions: &Sessions, rules: &AccessRules) -> Option<Vec<u8>> {
-    let end = sessions.end_of_orphans(rules).map(|command| LaterCommand::Session(command, Arc::from("")));
-    end.or_else(|| sessions.renewed_ties(rules).map(LaterCommand::RenewTies)).as_ref().map(later::encode)
+    let end = sessions.end_of_orphans(rules).map(|command| Operation::Session { command, author: Arc::from(""), owner: None });
+    end.or_else(|| sessions.renewed_ties(rules).map(|ties| Operation::RenewTies { ties })).as_ref().map(wire::encode_operation)
 }

@@ -69,6 +69,11 @@ impl StreamName {
         }
     }
 
+    /// A name that this crate defines.
+    pub(crate) const fn built_in(name: &'static str) -> Self {
+        StreamName(SmolStr::new_static(name))
+    }
+
     /// The name of the table of sessions.
     pub fn sessions() -> Self {
         StreamName(SESSIONS_TABLE.into())

@@ -6,7 +6,7 @@ use hivemind_types::time::Time;
 
 use super::state::RegionState;
 use crate::file_jobs::FileJobs;
-use crate::request::operation::Rules;
+use crate::request::Rules;
 use crate::state::snapshot;
 use crate::storage::{FileError, FileId, Files};
 

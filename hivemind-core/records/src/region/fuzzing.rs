@@ -3,13 +3,12 @@
 use std::sync::{Arc, LazyLock};
 
 use hivemind_types::time::{Time, Timestamp};
-use hivemind_types::wire::codec;
 
 use super::file_backed::FileBacked as _;
 use super::replicated_data::ReplicatedData as _;
 use super::state::RegionState;
 use crate::model::{DEFAULT_TABLE, NewRecord, StreamName, Subject};
-use crate::request::command::RegionCommand;
+use crate::request::{Operation, wire};
 use crate::state::snapshot;
 use crate::storage::{Files as _, MemoryFiles, Merge, Rescue};
 
@@ -25,7 +24,10 @@ static SAMPLE: LazyLock<(Vec<u8>, MemoryFiles)> = LazyLock::new(|| {
         let key = Subject::prefix(&format!("key{}", number % 14));
         let records = vec![NewRecord { lifetime_ms: Some(5_000), ..NewRecord::new(key, vec![b'x'; 2 * number].into()) }];
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        region.apply(&codec::encode(&RegionCommand::Write { stream, records, author: "a".into(), batch: None }), Timestamp(1));
+        region.apply(
+            &wire::encode_operation(&Operation::Write { stream, records: records.into(), author: "a".into(), batch: None }),
+            Timestamp(1),
+        );
         region.tend(Time::ZERO);
         files.run_job(0);
     }

@@ -6,6 +6,7 @@ pub mod fuzzing;
 #[cfg(feature = "testing")]
 mod inspection;
 pub mod query_queue;
+pub(crate) mod released;
 pub mod replicated_data;
 mod replication;
 pub(crate) mod state;

@@ -3,22 +3,27 @@
 use bytes::Bytes;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::codec;
 
 use super::file_backed::FileBacked;
 use super::replicated_data::ReplicatedData;
 use super::state::RegionState;
 use crate::handlers::admission::Admission;
 use crate::handlers::queries::{self, Reader};
-use crate::handlers::{apply_batch, later_queries, problems, upkeep};
+use crate::handlers::{apply_batch, problems, results, upkeep};
 use crate::model::{ReadStart, RegionTopic, Revision};
 use crate::request::access::{Access, AccessRules};
-use crate::request::command::RegionCommand;
-use crate::request::later;
 use crate::request::outcome::GroupOutcome;
-use crate::request::query::RegionQuery;
+use crate::request::released::query::RegionQuery;
+use crate::request::{Operation, Query, released, wire};
 use crate::state::snapshot;
 use crate::storage::ReadError;
+
+impl RegionState {
+    fn encoded_answer(&self, query: &mut Query, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        let answer = Reader::new(&self.data, access).answer(query, may_wait)?;
+        Ok(answer.map(|answer| wire::encode_answer(query, answer)))
+    }
+}
 
 impl ReplicatedData for RegionState {
     const KIND: &'static str = "the region";
@@ -36,13 +41,13 @@ impl ReplicatedData for RegionState {
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
         let mut applier = self.applier()?;
         // The leader appends only commands that it can decode, and only with features that all voters have.
-        let operation = later::decode_operation(command).expect("the command is not of a newer version");
+        let operation = wire::decode_operation(command).expect("the command is not of a newer version");
         applier.result_of(operation, time)
     }
 
     fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
         let applier = self.applier()?;
-        let operations = commands.iter().map(|command| later::borrow_operation(command).expect("the command is not of a newer version"));
+        let operations = commands.iter().map(|command| wire::borrow_operation(command).expect("the command is not of a newer version"));
         apply_batch::apply_all(applier, operations.collect(), time, on_result)
     }
 
@@ -51,16 +56,16 @@ impl ReplicatedData for RegionState {
     }
 
     fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
-        later_queries::add_records(&self.data, result)
+        results::add_records(&self.data, result)
     }
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        let operation = later::decode_operation(command).ok_or(GroupOutcome::Invalid)?;
+        let operation = wire::decode_operation(command).ok_or(GroupOutcome::Invalid)?;
         Admission::new(&self.data, self.jobs.as_deref(), max_bytes, access).admit(&operation)
     }
 
     fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        let operation = later::borrow_operation(command).ok_or(GroupOutcome::Invalid)?;
+        let operation = wire::borrow_operation(command).ok_or(GroupOutcome::Invalid)?;
         Admission::new(&self.data, self.jobs.as_deref(), max_bytes, access).admit(&operation)
     }
 
@@ -77,7 +82,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn begin_term_command() -> Option<Vec<u8>> {
-        Some(codec::encode(&RegionCommand::BeginTerm))
+        Some(wire::encode_operation(&Operation::BeginTerm {}))
     }
 
     fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
@@ -85,7 +90,11 @@ impl ReplicatedData for RegionState {
     }
 
     fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
-        Ok(Reader::new(&self.data, access).answer(query, may_wait)?.map(|answer| codec::encode_exact(&answer)))
+        // The released trait keeps a waiting query in its released shape. The reader moves its position.
+        let mut asked = Query::from(std::mem::replace(query, RegionQuery::Streams));
+        let answer = self.encoded_answer(&mut asked, may_wait, access);
+        *query = released::first_query(asked).expect("a query keeps its kind");
+        answer
     }
 
     fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
@@ -93,7 +102,10 @@ impl ReplicatedData for RegionState {
     }
 
     fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
-        later::decode(query).map(|query| Ok(codec::encode(&later_queries::answer_later_query(&self.data, query, access)?))).transpose()
+        match wire::decode_query(query) {
+            Some(mut query) if !released::is_first(&query) => self.encoded_answer(&mut query, false, access),
+            _ => Ok(None),
+        }
     }
 
     fn skip_through(query: &mut RegionQuery, revision: u64) {
@@ -103,7 +115,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
-        queries::topics_of(&self.data.streams, query)
+        queries::topics_of(&self.data.streams, &query.clone().into())
     }
 
     fn take_changes(&mut self) -> Vec<RegionTopic> {
@@ -120,7 +132,9 @@ impl ReplicatedData for RegionState {
 
     fn in_new_generation(&self, command: Bytes) -> Bytes {
         let Some(recovery) = self.data.streams.revisions.last_recovery() else { return command };
-        later::change_revisions(&command, |revision| recovery.renumber(revision)).map_or(command, Bytes::from)
+        let Some(mut operation) = wire::decode_operation(&command) else { return command };
+        operation.change_revisions(|revision| recovery.renumber(revision));
+        wire::encode_operation(&operation).into()
     }
 
     fn begin_generation(&mut self, steps: u16) {

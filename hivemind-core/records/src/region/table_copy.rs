@@ -12,7 +12,7 @@ use crate::model::{PROTECTED, ReadStart, Record, Revision, StreamConfig, StreamN
 use crate::request::access::AccessRules;
 use crate::request::key_rights::{covers, guard};
 use crate::request::protection::prefix_meets_path;
-use crate::request::query::{RegionAnswer, RegionQuery};
+use crate::request::{Page, Query, Refusal, Reply};
 use crate::state::data::RegionData;
 use crate::state::revisions::GENERATION_STEP;
 use crate::stream::Stream;
@@ -110,38 +110,36 @@ impl TableCopy {
         };
         old.diff(&new).map(key).collect()
     }
+}
 
-    /// Answers a query about the records of the table, with the rights that the sender has according to `view`: those of the credential, or
-    /// of the node. `None`: the copy cannot answer this query. It lacks replaced records, so it answers queries for them only if
-    /// `is_last_resort` says that no voter does.
-    pub fn answer(
-        &self,
-        query: &RegionQuery,
-        (region, view): (&str, &View),
-        credential: Option<&PresentedSecret>,
-        is_last_resort: bool,
-    ) -> Option<RegionAnswer> {
-        let (stream, is_waiting) = match query {
-            RegionQuery::Newest { stream, .. } => (stream, false),
-            RegionQuery::Records { from: ReadStart::Oldest | ReadStart::After(Revision(0)), .. } if !is_last_resort => return None,
-            RegionQuery::Records { stream, wait, .. } => (stream, *wait),
-            _ => return None,
-        };
-        if *stream != self.table {
-            return None;
-        }
-        let rules = AccessRules::of(&view.cluster_state).for_region(region);
-        let access = rules.access(view.node, credential)?;
-        let prefix = query.key_prefix();
-        let mut missing = self.region.streams.get(stream)?.protected()?.iter().filter(|path| prefix_meets_path(prefix, path));
-        if missing.any(|path| self.region.streams.rights(&access, Right::Read, stream).is_ok_and(|rights| rights.reaches(path))) {
-            return None;
-        }
-        let answer = Reader::new(&self.region, &access).answer(&mut query.clone(), is_waiting).expect("a copy has no files")?;
-        // A reader that waits for changes gets the missing ones from a voter.
-        let has_gap = matches!(answer, RegionAnswer::Records { has_gap: true, .. });
-        (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)
+/// See [`TableCopy::answer`].
+pub fn answer_from_copy(
+    copy: &TableCopy,
+    query: &Query,
+    (region, view): (&str, &View),
+    credential: Option<&PresentedSecret>,
+    is_last_resort: bool,
+) -> Option<Result<Reply, Refusal>> {
+    let (stream, is_waiting) = match query {
+        Query::Newest { stream, .. } => (stream, false),
+        Query::Records { from: ReadStart::Oldest | ReadStart::After(Revision(0)), .. } if !is_last_resort => return None,
+        Query::Records { stream, wait, .. } => (stream, *wait),
+        _ => return None,
+    };
+    if *stream != copy.table {
+        return None;
     }
+    let rules = AccessRules::of(&view.cluster_state).for_region(region);
+    let access = rules.access(view.node, credential)?;
+    let prefix = query.key_prefix();
+    let mut missing = copy.region.streams.get(stream)?.protected()?.iter().filter(|path| prefix_meets_path(prefix, path));
+    if missing.any(|path| copy.region.streams.rights(&access, Right::Read, stream).is_ok_and(|rights| rights.reaches(path))) {
+        return None;
+    }
+    let answer = Reader::new(&copy.region, &access).answer(&mut query.clone(), is_waiting).expect("a copy has no files")?;
+    // A reader that waits for changes gets the missing ones from a voter.
+    let has_gap = matches!(answer, Ok(Reply::Page(Page { has_gap: true, .. })));
+    (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)
 }
 
 fn record_of(stored: &StoredRecord) -> &Arc<Record> {

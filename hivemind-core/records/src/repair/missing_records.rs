@@ -24,7 +24,7 @@ use crate::file_jobs::Obstacle;
 use crate::handlers::voters::{Answer, Answered, MAX_PAGE_BYTES, Question};
 use crate::model::{RevisionSet, StreamName};
 use crate::region::state::RegionState;
-use crate::request::later::{self, LaterCommand};
+use crate::request::{Operation, wire};
 use crate::stream::Stream;
 use crate::stream::map::StreamMap;
 
@@ -319,7 +319,7 @@ impl Repair {
         if changes.is_empty() {
             return None;
         }
-        let command = later::encode(&LaterCommand::MarkLost(changes));
+        let command = wire::encode_operation(&Operation::MarkLost { streams: changes });
         (command.len() <= MAX_LOSS_BYTES).then_some(command)
     }
 

@@ -19,4 +19,4 @@ pub use self::missing_records::{Repair, Situation};
 pub use crate::file_jobs::Verifier;
 pub use crate::handlers::problems::Damage;
 pub use crate::handlers::voters::{Answer, Question};
-pub use crate::request::later::Loss;
+pub use crate::request::reply_parts::Loss;

@@ -17,7 +17,7 @@ use hivemind_types::ids::{Index, NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
-use hivemind_types::wire::feature::{FeatureName, SITES};
+use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
@@ -211,10 +211,14 @@ impl<'a> Access<'a> {
         }
     }
 
-    /// Whether the cluster has queues, and this host has sent the request, with any rights.
+    /// Whether the cluster has enabled a feature.
+    pub(crate) fn has_feature(&self, feature: &str) -> bool {
+        self.origin.is_none_or(|(rules, _)| rules.has_feature(feature))
+    }
+
+    /// Whether this host has sent the request, with any rights.
     pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {
-        self.origin
-            .is_none_or(|(rules, node)| rules.has_feature(SITES) && rules.members.get(&node).is_some_and(|member| member.name == *host))
+        self.origin.is_none_or(|(rules, node)| rules.members.get(&node).is_some_and(|member| member.name == *host))
     }
 
     /// Whether the request has the rights of the host of a tie.

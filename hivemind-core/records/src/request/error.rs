@@ -1,16 +1,16 @@
-//! Why commands and queries are refused.
+//! Why operations and queries are refused.
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::AccessError;
 use super::runs::RunError;
-use crate::model::{Revision, StreamName, Subject, SubjectError, SubjectFilter};
+use crate::model::{Revision, SessionId, StreamName, Subject, SubjectError, SubjectFilter};
 use crate::storage::{FileError, ReadError};
 
-/// Why a command or query was refused. The caller is at fault.
+/// Why a region has refused a request. Nothing was changed. Add variants at the end, and return them only if a feature is enabled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
-pub enum RegionError {
+pub enum Refusal {
     /// The stream does not exist.
     #[error(
         "there is no stream {stream}; create it with `hivemind stream create {stream}`, or with `hivemind stream create {stream} --table` for keys"
@@ -94,13 +94,56 @@ pub enum RegionError {
     /// A request about runs is invalid.
     #[error(transparent)]
     Run(#[from] RunError),
+    /// The request concerns records that no voter can read. The caller is not at fault.
+    #[error("damaged records: {0}")]
+    LostRecords(#[from] LostRecords),
+    /// The sender may not do this, and no single grant would change that.
+    #[error("not permitted: {0}")]
+    Forbidden(#[from] Prohibition),
+    /// Stands for a refusal of a later release.
+    #[cfg(test)]
+    #[error("newer")]
+    Newer(u8),
 }
 
-/// [`RegionError`] cannot get variants, so lost records are an [`RegionError::InvalidSubject`] with this text.
-const LOST: &str = "damaged records";
+/// How lost records stand in the way of a request. Releases send and store these messages, so they cannot change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+#[allow(missing_docs, reason = "the messages explain the variants")]
+pub enum LostRecords {
+    #[error("no voter can read the records with the revisions {first} to {last}; `hivemind problems` says how to salvage them")]
+    Needed { first: Revision, last: Revision },
+    #[error(
+        "not every voter has answered whether it has the lost records of {stream}, so a salvage must wait; start the voters that are down, \
+         or remove them with `hivemind member delete NAME`"
+    )]
+    Unconfirmed { stream: StreamName },
+    #[error("the lost records of {stream} have changed; look at them again before the salvage")]
+    Changed { stream: StreamName },
+    /// One of the others, as the sender gets it.
+    #[error("{0}")]
+    Reported(String),
+}
 
-/// Likewise, a refusal that no single grant would lift.
-const DENIED: &str = "not permitted";
+/// The rule that forbids a request. Releases send these messages, so they cannot change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+#[allow(missing_docs, reason = "the messages explain the variants")]
+pub enum Prohibition {
+    #[error("this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later")]
+    OpeningImport,
+    #[error("only `hivemind kv protect {path} --off` ends the protection of a path")]
+    EndOfPathProtection { path: String },
+    #[error("only a credential with the right admin on a log ends its protection")]
+    EndOfLogProtection,
+    #[error("the log {log} is protected; use a credential with the grant `read {region}/{log}`")]
+    ProtectedLog { region: String, log: StreamName },
+    #[error("only the right admin allows a write in the name of {author}")]
+    OtherAuthor { author: String },
+    #[error("the session {session} belongs to the credential {owner}; use that one, or create a session of your own")]
+    OtherOwner { session: SessionId, owner: String },
+    /// One of the others, as the sender gets it.
+    #[error("{0}")]
+    Reported(String),
+}
 
 /// The beginning of a long subject or filter, for a message.
 pub(crate) fn shown(text: &str) -> String {
@@ -112,7 +155,7 @@ pub(crate) fn shown(text: &str) -> String {
 #[derive(Debug)]
 pub(crate) enum Fault {
     /// All voters decide alike.
-    Refused(RegionError),
+    Refused(Refusal),
     Unreadable(ReadError),
 }
 
@@ -121,18 +164,16 @@ impl Fault {
     ///
     /// # Errors
     /// Only this node cannot read the data, so it has no answer.
-    pub(crate) fn refusal(self) -> Result<RegionError, ReadError> {
+    pub(crate) fn refusal(self) -> Result<Refusal, ReadError> {
         match self {
             Fault::Refused(error) => Ok(error),
-            Fault::Unreadable(lost @ ReadError::Lost { .. }) => {
-                Ok(RegionError::about_lost(format!("{lost}; `hivemind problems` says how to salvage them")))
-            }
+            Fault::Unreadable(ReadError::Lost { first, last }) => Ok(LostRecords::Needed { first, last }.into()),
             Fault::Unreadable(error) => Err(error),
         }
     }
 }
 
-impl<E: Into<RegionError>> From<E> for Fault {
+impl<E: Into<Refusal>> From<E> for Fault {
     fn from(error: E) -> Self {
         Fault::Refused(error.into())
     }
@@ -158,42 +199,26 @@ pub(crate) fn unless_lost<T>(result: Result<T, ReadError>) -> Result<Option<T>, 
     }
 }
 
-impl RegionError {
-    /// Whether the request has failed because of records that no voter can read. Then the caller is not at fault.
-    pub fn is_about_lost_records(&self) -> bool {
-        matches!(self, RegionError::InvalidSubject { text, reason } if text == LOST && reason.contains("salvage"))
-    }
-
-    /// The reason must mention the salvage, which that of an invalid subject never does.
-    pub(crate) fn about_lost(reason: String) -> Self {
-        let error = RegionError::InvalidSubject { text: LOST.into(), reason };
-        debug_assert!(error.is_about_lost_records());
-        error
-    }
-
-    /// Whether the sender may not do this. That includes [`RegionError::Denied`].
+impl Refusal {
+    /// Whether the sender may not do this.
     pub fn is_denial(&self) -> bool {
-        matches!(self, RegionError::Denied(_)) || matches!(self, RegionError::InvalidSubject { text, .. } if text == DENIED)
-    }
-
-    pub(crate) fn denial(reason: String) -> Self {
-        RegionError::InvalidSubject { text: DENIED.into(), reason }
+        matches!(self, Refusal::Denied(_) | Refusal::Forbidden(_))
     }
 
     /// The command is not possible in this stream.
     pub(crate) fn unsuitable(stream: &StreamName, reason: &str) -> Self {
-        RegionError::InvalidSubject { text: stream.to_string(), reason: reason.into() }
+        Refusal::InvalidSubject { text: stream.to_string(), reason: reason.into() }
     }
 
     pub(crate) fn at_most(what: &str, size: usize, limit: usize) -> Result<(), Self> {
-        if size > limit { Err(RegionError::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }) } else { Ok(()) }
+        if size > limit { Err(Refusal::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }) } else { Ok(()) }
     }
 
     pub(crate) fn subject(text: &Subject, reason: SubjectError) -> Self {
-        RegionError::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
+        Refusal::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
     }
 
     pub(crate) fn filter(text: &SubjectFilter, reason: SubjectError) -> Self {
-        RegionError::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
+        Refusal::InvalidSubject { text: shown(text.as_str()), reason: reason.to_string() }
     }
 }

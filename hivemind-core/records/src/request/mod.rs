@@ -1,19 +1,36 @@
-//! What a client can ask of a region: commands, queries, their replies and errors, and the rights that they need.
+//! What a client can ask of a region.
+//!
+//! [`operations`] and [`queries`] declare each request once. A region answers with a [`Reply`] or a [`Refusal`]. Only [`wire`] knows their
+//! bytes, and only [`released`] their released types.
 
 pub mod access;
 pub(crate) mod browse;
-pub(crate) mod command;
+pub(crate) mod declaration;
 pub(crate) mod entries;
 pub(crate) mod error;
+mod features;
 pub(crate) mod key_rights;
-pub mod later;
-pub(crate) mod operation;
+pub(crate) mod limits;
+pub(crate) mod operations;
 pub(crate) mod outcome;
 pub(crate) mod protection;
-pub(crate) mod query;
+pub(crate) mod queries;
 pub(crate) mod queue;
+pub(crate) mod released;
+pub(crate) mod reply;
+pub(crate) mod reply_parts;
 pub(crate) mod retry;
 pub(crate) mod runs;
 pub(crate) mod session;
 pub(crate) mod subject_limits;
 pub(crate) mod transaction;
+pub mod wire;
+
+pub(crate) use self::declaration::NeededRight;
+pub use self::error::{LostRecords, Prohibition, Refusal};
+pub use self::features::Rules;
+pub use self::operations::{Operation, OperationRetry};
+pub use self::queries::{Query, QueryRetry};
+pub(crate) use self::reply::FromReply;
+pub use self::reply::{Reply, Request};
+pub use self::reply_parts::{Fetched, Page, Readiness, Written};

@@ -12,8 +12,8 @@ use super::run_table::RunTable;
 use super::sessions::Sessions;
 use super::streams::Streams;
 use crate::model::{Revision, StreamName};
+use crate::request::Rules;
 use crate::request::error::Fault;
-use crate::request::operation::Rules;
 use crate::stream::Stream;
 
 /// The number of batches of which the outcome is remembered, to recognize a batch that a client sends again.

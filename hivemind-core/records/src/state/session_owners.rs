@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::SessionId;
 use crate::request::access::{Access, AccessRules, CredentialTie};
-use crate::request::error::RegionError;
+use crate::request::{Prohibition, Refusal};
 use crate::stream::map::StreamMap;
 
 /// The owners of the sessions that have one.
@@ -50,7 +50,7 @@ impl SessionOwners {
     }
 
     /// Refuses a request that may not act for the owner of a session.
-    pub(crate) fn check(&self, streams: &StreamMap, id: SessionId, author: &str, access: &Access<'_>) -> Result<(), RegionError> {
+    pub(crate) fn check(&self, streams: &StreamMap, id: SessionId, author: &str, access: &Access<'_>) -> Result<(), Refusal> {
         let Some(tie) = self.owners.get(&id) else { return Ok(()) };
         if access.has_credential(Some(tie.credential)) || access.is_admin(author) {
             return Ok(());
@@ -60,9 +60,7 @@ impl SessionOwners {
             return Ok(());
         }
         let name = owner.as_ref().and_then(Access::name).map_or_else(|| tie.credential.to_string(), str::to_owned);
-        Err(RegionError::denial(format!(
-            "the session {id} belongs to the credential {name}; use that one, or create a session of your own"
-        )))
+        Err(Prohibition::OtherOwner { session: id, owner: name }.into())
     }
 }
 

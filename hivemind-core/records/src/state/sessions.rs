@@ -16,9 +16,9 @@ use super::session_owners::SessionOwners;
 use super::streams::Streams;
 use crate::model::{NewRecord, Revision, SESSIONS_TABLE, SessionId, StreamConfig, StreamName, Subject};
 use crate::request::access::{Access, AccessRules, CredentialTie, MemberTie};
-use crate::request::error::{Fault, RegionError};
-use crate::request::operation::Rules;
+use crate::request::error::Fault;
 use crate::request::session::{Session, SessionCommand};
+use crate::request::{Refusal, Rules};
 use crate::stream::map::StreamMap;
 
 /// The maximum number of sessions in a region. An owner gets a further one only while it has fewer than are free.
@@ -77,7 +77,7 @@ impl Sessions {
         command: &SessionCommand,
         author: &str,
         access: &Access<'_>,
-    ) -> Result<(), RegionError> {
+    ) -> Result<(), Refusal> {
         // After a reboot, a node ends the sessions of its host one by one. In other regions, its report to the cluster has that effect.
         if let SessionCommand::End(ids) = command
             && let [id] = ids[..]
@@ -91,7 +91,7 @@ impl Sessions {
             SessionCommand::Renew(id) => std::slice::from_ref(id),
             SessionCommand::End(ids) => &ids[..],
         };
-        RegionError::at_most("sessions at once", ids.len(), MAX_ENDED)?;
+        Refusal::at_most("sessions at once", ids.len(), MAX_ENDED)?;
         for (name, stream) in streams.iter().filter(|(_, stream)| stream.held_count() > 0) {
             ids.iter()
                 .flat_map(|id| stream.held_by(*id))
@@ -104,15 +104,15 @@ impl Sessions {
         Ok(())
     }
 
-    fn check_count(&self, rules: Rules, owner: Option<CredentialTie>) -> Result<(), RegionError> {
+    fn check_count(&self, rules: Rules, owner: Option<CredentialTie>) -> Result<(), Refusal> {
         let all = self.count();
         if rules < Rules::Paced && all >= MAX_UNOWNED_SESSIONS {
-            return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_UNOWNED_SESSIONS as u64 });
+            return Err(Refusal::TooMany { what: "sessions in this region".into(), limit: MAX_UNOWNED_SESSIONS as u64 });
         }
         let own = self.owners.count(owner, all);
         if own >= MAX_SESSIONS.saturating_sub(all) {
             let what = if owner.is_some() { "sessions of this credential" } else { "sessions without a credential" };
-            return Err(RegionError::TooMany { what: what.into(), limit: own as u64 });
+            return Err(Refusal::TooMany { what: what.into(), limit: own as u64 });
         }
         Ok(())
     }
@@ -131,8 +131,8 @@ impl Sessions {
             SessionCommand::Create(id, ..) if self.contains(id) => {}
             SessionCommand::Create(id, session, tie) => {
                 let body = serde_json::to_vec(&session).expect("texts and numbers are valid JSON");
-                RegionError::at_most("bytes in the settings of a session", body.len(), 4_096)?;
-                RegionError::at_most("milliseconds of lock delay", session.lock_delay_ms.try_into().unwrap_or(usize::MAX), 60_000)?;
+                Refusal::at_most("bytes in the settings of a session", body.len(), 4_096)?;
+                Refusal::at_most("milliseconds of lock delay", session.lock_delay_ms.try_into().unwrap_or(usize::MAX), 60_000)?;
                 self.check_count(streams.rules(), owner)?;
                 if !streams.contains_key(&table) {
                     streams.configure(table.clone(), StreamConfig::table(), true, now)?;
@@ -146,7 +146,7 @@ impl Sessions {
                 }
             }
             SessionCommand::Renew(id) => {
-                let terms = self.terms(id).ok_or(RegionError::Conflict { subject: key_of(id), found: Revision(0) })?;
+                let terms = self.terms(id).ok_or(Refusal::Conflict { subject: key_of(id), found: Revision(0) })?;
                 if let Some(lifetime_ms) = terms.lifetime_ms {
                     streams.change(&table, |stream| stream.renew(&key_of(id), terms.revision, lifetime_ms, now))?;
                 }

@@ -28,7 +28,7 @@ use super::session_owners::SessionOwners;
 use super::sessions::{SessionTerms, Sessions};
 use super::streams::Streams;
 use crate::model::{MAX_BODY_BYTES, Record, Revision, RevisionSet, StreamConfig, StreamName};
-use crate::request::operation::Rules;
+use crate::request::Rules;
 use crate::storage::{FileId, ReadError};
 use crate::stream::consumer::Consumer;
 use crate::stream::history::{History, HistoryHead};

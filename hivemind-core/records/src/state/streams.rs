@@ -8,8 +8,8 @@ use hivemind_types::time::Timestamp;
 
 use super::revisions::Revisions;
 use crate::model::{EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName, Subject};
-use crate::request::error::{Fault, RegionError};
-use crate::request::operation::Rules;
+use crate::request::error::Fault;
+use crate::request::{Refusal, Rules};
 use crate::stream::Stream;
 use crate::stream::consumer::Consumer;
 use crate::stream::history::HistoryHead;
@@ -95,7 +95,7 @@ impl Streams {
 
     /// Changes a stream, and updates the size of the region.
     pub(crate) fn change<T>(&mut self, name: &StreamName, change: impl FnOnce(&mut Stream) -> Result<T, Fault>) -> Result<T, Fault> {
-        let stream = self.by_name.get_mut(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })?;
+        let stream = self.by_name.get_mut(name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })?;
         let bytes_before = stream.bytes();
         let removed_before = stream.removed_through;
         // A snapshot comes from outside, so a change need only keep the consistency that it finds.
@@ -151,7 +151,7 @@ impl Streams {
     pub(crate) fn configure(&mut self, name: StreamName, config: StreamConfig, is_new: bool, now: Timestamp) -> Result<(), Fault> {
         if self.contains_key(&name) {
             if is_new {
-                return Err(RegionError::StreamExists { stream: name }.into());
+                return Err(Refusal::StreamExists { stream: name }.into());
             }
             self.change(&name, |stream| stream.configure(config, now))?;
             self.changes.push(RegionTopic::Stream(name));
@@ -163,7 +163,7 @@ impl Streams {
             _ => false,
         };
         if self.len() >= MAX_STREAMS && !is_reserved {
-            return Err(RegionError::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 }.into());
+            return Err(Refusal::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 }.into());
         }
         self.create(name, config);
         Ok(())
@@ -183,8 +183,8 @@ impl Streams {
         self.changes.push(RegionTopic::Stream(name));
     }
 
-    pub(crate) fn delete(&mut self, name: StreamName) -> Result<(), RegionError> {
-        let deleted = self.by_name.remove(&name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })?;
+    pub(crate) fn delete(&mut self, name: StreamName) -> Result<(), Refusal> {
+        let deleted = self.by_name.remove(&name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })?;
         self.bytes -= deleted.bytes();
         self.consumer_bytes -= deleted.consumer_bytes();
         self.changes.push(RegionTopic::Stream(name));

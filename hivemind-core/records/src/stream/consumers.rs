@@ -8,7 +8,8 @@ use hivemind_types::time::Timestamp;
 use super::Stream;
 use super::consumer::{Consumer, DeliveryLimits, Source};
 use crate::model::{ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, ReadStart, Revision, Settlement, StreamName, Subject};
-use crate::request::error::{Fault, RegionError};
+use crate::request::Refusal;
+use crate::request::error::Fault;
 use crate::storage::ReadError;
 
 /// The maximum number of consumers of a stream.
@@ -22,8 +23,8 @@ impl Stream {
         Source { records: &self.records, gaps: &self.gaps, removed_through: self.removed_through, separator, is_upgraded }
     }
 
-    pub(crate) fn consumer(&self, name: &StreamName) -> Result<&Consumer, RegionError> {
-        self.consumers.get(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })
+    pub(crate) fn consumer(&self, name: &StreamName) -> Result<&Consumer, Refusal> {
+        self.consumers.get(name).ok_or_else(|| Refusal::NoSuchConsumer { consumer: name.clone() })
     }
 
     /// The size of all consumers.
@@ -32,8 +33,8 @@ impl Stream {
     }
 
     /// Removes a consumer, with its cursor brought up to date.
-    pub(crate) fn take_consumer(&mut self, name: &StreamName) -> Result<Consumer, RegionError> {
-        let mut consumer = self.consumers.remove(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?;
+    pub(crate) fn take_consumer(&mut self, name: &StreamName) -> Result<Consumer, Refusal> {
+        let mut consumer = self.consumers.remove(name).ok_or_else(|| Refusal::NoSuchConsumer { consumer: name.clone() })?;
         for prefix in consumer.filter().topics(self.config.separator()).filter(|_| consumer.is_caught_up) {
             if self.caught_up.get_mut(&Subject::prefix(prefix)).is_some_and(|names| names.remove(name).is_some() && names.is_empty()) {
                 self.caught_up.remove(&Subject::prefix(prefix));
@@ -77,9 +78,7 @@ impl Stream {
                 consumer
             }
             Err(_) if self.consumers.len() >= MAX_CONSUMERS => {
-                return Err(
-                    RegionError::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 }.into()
-                );
+                return Err(Refusal::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 }.into());
             }
             Err(_) => Consumer::new(config, position.unwrap_or_default(), self.removed_through),
         };
@@ -89,8 +88,8 @@ impl Stream {
     }
 
     /// Makes the overdue records of a consumer available again.
-    pub(crate) fn expire_consumer(&mut self, name: &StreamName, now: Timestamp) -> Result<(), RegionError> {
-        self.consumers.get_mut(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?.expire(now);
+    pub(crate) fn expire_consumer(&mut self, name: &StreamName, now: Timestamp) -> Result<(), Refusal> {
+        self.consumers.get_mut(name).ok_or_else(|| Refusal::NoSuchConsumer { consumer: name.clone() })?.expire(now);
         Ok(())
     }
 
@@ -150,7 +149,7 @@ impl Stream {
         Ok((deliveries, has_gap))
     }
 
-    pub(crate) fn extend(&mut self, name: &StreamName, reader: &str, revisions: &[Revision], now: Timestamp) -> Result<(), RegionError> {
+    pub(crate) fn extend(&mut self, name: &StreamName, reader: &str, revisions: &[Revision], now: Timestamp) -> Result<(), Refusal> {
         let mut consumer = self.take_consumer(name)?;
         consumer.extend(reader, revisions, now);
         self.insert_consumer(name.clone(), consumer);

@@ -8,10 +8,10 @@ use imbl::OrdMap;
 
 use super::Stream;
 use crate::model::{SESSIONS_TABLE, StreamName, StreamStatus};
+use crate::request::Refusal;
 use crate::request::access::{Access, AccessError};
-use crate::request::error::RegionError;
 use crate::request::key_rights::{KeyRights, guard};
-use crate::request::later::Loss;
+use crate::request::reply_parts::Loss;
 use crate::storage::{AnyMap, File, FileId, Files, Part, ReadError, Sizes};
 
 /// A stream, and the place of a map in its list.
@@ -37,8 +37,8 @@ impl DerefMut for StreamMap {
 
 impl StreamMap {
     /// The stream that a request names.
-    pub(crate) fn find(&self, name: &StreamName) -> Result<&Stream, RegionError> {
-        self.get(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })
+    pub(crate) fn find(&self, name: &StreamName) -> Result<&Stream, Refusal> {
+        self.get(name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })
     }
 
     pub(crate) fn names(&self) -> Vec<StreamName> {

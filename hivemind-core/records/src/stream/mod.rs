@@ -34,7 +34,8 @@ use crate::model::{
     Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record, Revision, RevisionSet, StreamConfig,
     StreamName, StreamStatus, Subject, SubjectFilter,
 };
-use crate::request::error::{Fault, RegionError, unless_lost};
+use crate::request::Refusal;
+use crate::request::error::{Fault, unless_lost};
 use crate::request::queue::QueuedEvent;
 use crate::request::subject_limits::check_short;
 use crate::storage::{FileError, Map, ReadError};
@@ -154,8 +155,8 @@ impl Stream {
         self.versions.unwrap_or(if self.is_upgraded && self.config == StreamConfig::table() { DEFAULT_VERSIONS } else { 0 })
     }
 
-    pub(super) fn require_table(&self, what: &str) -> Result<(), RegionError> {
-        self.config.is_table.then_some(()).ok_or_else(|| RegionError::NotATable { what: what.into() })
+    pub(super) fn require_table(&self, what: &str) -> Result<(), Refusal> {
+        self.config.is_table.then_some(()).ok_or_else(|| Refusal::NotATable { what: what.into() })
     }
 
     /// The whole record, with the present end of its lifetime.
@@ -273,7 +274,7 @@ impl Stream {
         now: Timestamp,
     ) -> Result<u32, Fault> {
         if records.as_ref().is_empty() {
-            return Err(RegionError::Empty.into());
+            return Err(Refusal::Empty.into());
         }
         records.as_ref().iter().try_for_each(|record| self.check(record))?;
         let mut written = 0;
@@ -316,19 +317,19 @@ impl Stream {
         self.check_length(subject.as_str())?;
         self.check_feature(subject.as_str())
             .and_then(|()| subject.check(self.config.separator()))
-            .map_err(|reason| RegionError::subject(subject, reason))?;
+            .map_err(|reason| Refusal::subject(subject, reason))?;
         if body.len() > MAX_BODY_BYTES {
-            return Err(RegionError::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 }.into());
+            return Err(Refusal::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 }.into());
         }
         if *is_deletion && (lifetime_ms.is_some() || !body.is_empty()) {
-            return Err(RegionError::InvalidDeletion.into());
+            return Err(Refusal::InvalidDeletion.into());
         }
         if *is_deletion || lifetime_ms.is_some() {
             self.require_table(if *is_deletion { "deletions" } else { "records with a lifetime" })?;
         }
         let Some(expected) = *expected else { return Ok(()) };
         let found = self.newest_revision(subject)?.unwrap_or_default();
-        if found.matches(expected) { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }.into()) }
+        if found.matches(expected) { Ok(()) } else { Err(Refusal::Conflict { subject: subject.clone(), found }.into()) }
     }
 
     /// Adds a new record. Without attributes, it keeps those of its key.
@@ -445,7 +446,7 @@ impl Stream {
         self.require_table("records with a lifetime")?;
         let found = self.newest_revision(subject)?.unwrap_or_default();
         if found != revision || found == Revision(0) {
-            return Err(RegionError::Conflict { subject: subject.clone(), found }.into());
+            return Err(Refusal::Conflict { subject: subject.clone(), found }.into());
         }
         self.lifetimes.set(revision, Timestamp(now.0.saturating_add(lifetime_ms)))?;
         Ok(())
@@ -477,14 +478,14 @@ impl Stream {
     }
 
     /// Without the feature, a stream refuses long subjects and filters, as earlier versions do.
-    fn check_length(&self, text: &str) -> Result<(), RegionError> {
+    fn check_length(&self, text: &str) -> Result<(), Refusal> {
         if self.is_paced { Ok(()) } else { check_short(text, self.config.separator()) }
     }
 
-    pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), RegionError> {
+    pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), Refusal> {
         self.check_feature(filter.as_str())
             .and_then(|()| filter.check(self.config.separator()))
-            .map_err(|reason| RegionError::filter(filter, reason))
+            .map_err(|reason| Refusal::filter(filter, reason))
     }
 }
 

@@ -12,7 +12,8 @@ use hivemind_types::time::Timestamp;
 use super::Stream;
 use super::history::{Amount, Version};
 use crate::model::{Revision, StreamConfig, StreamName, Subject};
-use crate::request::error::{Fault, RegionError, unless_lost};
+use crate::request::Refusal;
+use crate::request::error::{Fault, unless_lost};
 use crate::storage::ReadError;
 
 /// The maximum number of records in a step without the feature. It is part of the released rules.
@@ -51,7 +52,7 @@ impl Stream {
     /// Changes the limits.
     pub(crate) fn configure(&mut self, config: StreamConfig, now: Timestamp) -> Result<(), Fault> {
         if config.is_table != self.config.is_table {
-            return Err(RegionError::OtherKind.into());
+            return Err(Refusal::OtherKind.into());
         }
         self.config = config;
         self.restart_limits();

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::later::{RequestKey, Sender};
-use crate::request::operation::Operation;
+use crate::request::Operation;
 
 fn any_command() -> impl Strategy<Value = RegionCommand> {
     let stream = || prop::sample::select(vec!["kv", "kv", "log", "log", "log", "missing", RUNS_STREAM]).prop_map(name);
@@ -47,7 +47,7 @@ fn any_encoded() -> impl Strategy<Value = Bytes> {
 fn a_write_in_a_step_borrows_its_body() {
     let write = RegionCommand::Write { stream: name("kv"), records: vec![record("a", "body")], author: "test".into(), batch: None };
     let command = as_step(0, codec::encode(&write).into());
-    let Some(Operation::Once { operation, .. }) = later::borrow_operation(&command) else { panic!("not a step") };
+    let Some(Operation::Once { operation, .. }) = request::wire::borrow_operation(&command) else { panic!("not a step") };
     assert!(matches!(*operation, Operation::Write { records, .. } if command.as_ptr_range().contains(&records[0].body.as_ptr())));
 }
 

@@ -165,7 +165,7 @@ fn no_flipped_bit_gives_a_wrong_answer() {
         for offset in (0..id.bytes).step_by(7) {
             test.files.damage(&id, offset);
             test.restart();
-            match Reader::new(&test.region.data, &Access::FULL).answer(&mut query.clone(), false) {
+            match test.region.decoded_answer(&mut query.clone(), false) {
                 Ok(found) => assert_eq!(found, keys),
                 Err(error) => assert_eq!(error, ReadError::File(FileError::Damaged(id))),
             }

@@ -103,7 +103,7 @@ fn a_page_of_a_folder_with_long_names_fits_in_an_answer() {
         test.put("kv", &format!("{number:04096}"), "");
     }
     let query = LaterQuery::Folder { stream: name("kv"), prefix: String::new(), after: String::new(), limit: 1_000 };
-    let Ok(LaterAnswer::Folder(page)) = answer_later_query(&test.region.data, query, &Access::FULL) else { panic!("no folder") };
+    let LaterAnswer::Folder(page) = test.ask_later(query) else { panic!("no folder") };
     assert_eq!(page.names.len(), 256);
     assert!(page.next.as_ref() == page.names.last());
 }

@@ -14,6 +14,7 @@ mod room;
 mod salvage;
 mod sessions;
 mod streams;
+mod wire;
 
 use std::sync::Arc;
 
@@ -23,14 +24,20 @@ use hivemind_types::wire::{codec, feature};
 
 use super::*;
 use crate::access::Access;
-use crate::handlers::later_queries::answer_later_query;
-use crate::handlers::queries::Reader;
 use crate::later::LaterCommand;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
-use crate::request::operation::Rules;
+use crate::request::Rules;
+use crate::request::reply::MAX_REPLY_BYTES;
 use crate::storage::{Files, MemoryFiles};
 use crate::store::FileBacked;
 use crate::stream::Stream;
+
+impl RegionState {
+    fn decoded_answer(&self, query: &mut RegionQuery, may_wait: bool) -> Result<Option<RegionAnswer>, store::ReadError> {
+        let answer = self.try_answer(query, may_wait, &Access::FULL)?;
+        Ok(answer.map(|answer| codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")))
+    }
+}
 
 /// A region at a time of its log.
 struct TestRegion {
@@ -93,7 +100,7 @@ impl TestRegion {
         loop {
             let after = found.last().map(|record| record.subject.clone());
             let query = RegionQuery::Newest { stream: name(DEFAULT_TABLE), filter: select(">"), prefix: String::new(), after, limit: 2 };
-            let answer = answer_later_query(&self.region.data, later::LaterQuery::At { revision, query }, &Access::FULL).unwrap();
+            let answer = self.ask_later(later::LaterQuery::At { revision, query });
             let later::LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) = answer else {
                 panic!("{answer:?}")
             };
@@ -109,7 +116,10 @@ impl TestRegion {
         match self.region.check(&codec::encode(&command), u64::MAX, &Access::FULL) {
             Err(GroupOutcome::Denied { result }) => return codec::decode::<RegionResult, 4096>(&result).expect("results decode"),
             checked => {
-                assert!(checked.is_ok() || request::operation::Operation::from(command.clone()).needed_right().is_none(), "{checked:?}")
+                assert!(
+                    checked.is_ok() || request::Operation::from(command.clone()).needed_right() == request::NeededRight::Leader,
+                    "{checked:?}"
+                )
             }
         }
         let result = self.region.apply(&codec::encode(&command), Timestamp(self.now));
@@ -144,7 +154,12 @@ impl TestRegion {
     }
 
     fn ask(&self, mut query: RegionQuery, may_wait: bool) -> Option<RegionAnswer> {
-        Reader::new(&self.region.data, &Access::FULL).answer(&mut query, may_wait).unwrap()
+        self.region.decoded_answer(&mut query, may_wait).unwrap()
+    }
+
+    fn ask_later(&self, query: later::LaterQuery) -> later::LaterAnswer {
+        let answer = self.region.answer_later(&later::encode(&query), &Access::FULL).expect("queries decode");
+        codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")
     }
 
     /// The records after a position as `subject=body`, and whether there is a gap.

@@ -195,7 +195,7 @@ impl Comparison {
         let consumer = RegionQuery::ConsumerReady { stream: name(LOG), consumer: name(CONSUMER), scan: ConsumerScan::default() };
         let mut queries =
             vec![records(TABLE, "a"), records(TABLE, "b eu"), records(TABLE, ">"), records(LOG, "*"), records(LOG, "us"), consumer];
-        queries.retain_mut(|query| Reader::new(&self.plain.region.data, &Access::FULL).answer(query, true).unwrap().is_none());
+        queries.retain_mut(|query| self.plain.region.decoded_answer(query, true).unwrap().is_none());
         queries.into_iter().map(|query| (query.clone(), self.plain.region.topics(&query))).collect()
     }
 
@@ -207,7 +207,7 @@ impl Comparison {
         self.reloaded.files.remove_unused();
         let changes = self.plain.region.take_changes();
         for (mut query, _) in waiting.into_iter().filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic))) {
-            match Reader::new(&self.plain.region.data, &Access::FULL).answer(&mut query, true).unwrap() {
+            match self.plain.region.decoded_answer(&mut query, true).unwrap() {
                 None => {}
                 // Records that nobody wants wake nobody. A reader of a consumer that is not caught up passes them after its timeout.
                 Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.is_empty() => {}
@@ -339,14 +339,10 @@ impl Comparison {
         let region = &self.plain.region;
         assert_eq!(region.revision(), self.reloaded.region.revision());
         for (name, stream) in region.data.streams.iter() {
-            let status = |region: &RegionState| {
-                Reader::new(&region.data, &Access::FULL).answer(&mut RegionQuery::Consumers { stream: name.clone() }, false).unwrap()
-            };
+            let status = |region: &RegionState| region.decoded_answer(&mut RegionQuery::Consumers { stream: name.clone() }, false).unwrap();
             assert_eq!(status(region), status(&self.reloaded.region));
             let all = RegionQuery::Records { stream: name.clone(), filter: select(">"), from: ReadStart::Oldest, limit: 1000, wait: false };
-            let Some(RegionAnswer::Records { records, through, .. }) =
-                Reader::new(&region.data, &Access::FULL).answer(&mut all.clone(), false).unwrap()
-            else {
+            let Some(RegionAnswer::Records { records, through, .. }) = region.decoded_answer(&mut all.clone(), false).unwrap() else {
                 panic!("no answer")
             };
             assert_eq!(through, region.revision());

@@ -148,14 +148,12 @@ fn a_large_removal_is_spread_over_several_commands() {
 fn a_waiting_read_is_answered_by_the_first_matching_record() {
     let mut region = TestRegion::new();
     let mut query = RegionQuery::Records { stream: name("kv"), filter: select("a/*"), from: ReadStart::Newest, limit: 10, wait: true };
-    assert_eq!(Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap(), None);
+    assert_eq!(region.region.decoded_answer(&mut query, true).unwrap(), None);
     let other = region.put("kv", "b", "1");
-    assert_eq!(Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap(), None);
+    assert_eq!(region.region.decoded_answer(&mut query, true).unwrap(), None);
     assert!(matches!(&query, RegionQuery::Records { from: ReadStart::After(seen), .. } if *seen == other), "{query:?}");
     region.put("kv", "a/1", "2");
-    let Some(RegionAnswer::Records { records, through, .. }) =
-        Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap()
-    else {
+    let Some(RegionAnswer::Records { records, through, .. }) = region.region.decoded_answer(&mut query, true).unwrap() else {
         panic!("no answer")
     };
     assert_eq!((records.len(), through), (1, region.region.revision()));
@@ -177,12 +175,12 @@ fn a_reader_can_wait_for_a_stream_that_does_not_exist() {
     let refused = region.ask(query.clone(), false);
     assert!(matches!(refused, Some(RegionAnswer::Refused(RegionError::NoSuchStream { .. }))), "{refused:?}");
     let topics = region.region.topics(&query);
-    assert_eq!(Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap(), None);
+    assert_eq!(region.region.decoded_answer(&mut query, true).unwrap(), None);
     region.region.take_changes();
     region.create_log("t", StreamConfig::table());
     assert_eq!(region.region.take_changes(), topics);
     region.put("t", "a", "1");
-    let answer = Reader::new(&region.region.data, &Access::FULL).answer(&mut query, true).unwrap();
+    let answer = region.region.decoded_answer(&mut query, true).unwrap();
     assert!(matches!(&answer, Some(RegionAnswer::Records { records, .. }) if records.len() == 1), "{answer:?}");
 }
 

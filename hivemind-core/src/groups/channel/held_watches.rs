@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_records::ReadStart;
+use hivemind_records::internal::{Page, Query, Refusal, Reply, wire};
 use hivemind_records::query_queue::QUERY_WAIT;
-use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery};
 
 use super::message::ChannelMessage as _;
 use crate::context::Context;
@@ -16,7 +17,6 @@ use crate::message::GroupRequest;
 use crate::node_message::channel::{Lane, Response, Status};
 use crate::raft::client::NextCheck;
 use crate::time::Time;
-use crate::wire::codec;
 
 /// After this time, a watch gets its idle answer. The ship may be gone.
 pub(super) const WATCH_TIME: Duration = Duration::from_mins(10);
@@ -30,17 +30,20 @@ const MAX_BYTES: usize = 8 << 10;
 
 /// The query with which a reader goes on waiting after this answer. `None` if the query does not wait, or the answer has news.
 pub(super) fn next_wait(query: &GroupRequest, answer: &[u8]) -> Option<GroupRequest> {
-    let mut next = codec::decode::<RegionQuery, MAX_BYTES>(&query.body).ok()?;
-    match (&mut next, codec::decode::<RegionAnswer, MAX_BYTES>(answer).ok()?) {
+    if query.body.len() > MAX_BYTES || answer.len() > MAX_BYTES {
+        return None;
+    }
+    let mut next = wire::decode_query(&query.body)?;
+    match (wire::decode_answer(&next, answer)?, &mut next) {
         (
-            RegionQuery::Records { from: ReadStart::After(position), wait: true, .. },
-            RegionAnswer::Records { records, through, has_gap: false, has_more: false },
+            Ok(Reply::Page(Page { records, through, has_gap: false, has_more: false })),
+            Query::Records { from: ReadStart::After(position), wait: true, .. },
         ) if records.is_empty() => *position = through,
-        (RegionQuery::Records { from: ReadStart::Newest, wait: true, .. }, RegionAnswer::Refused(RegionError::NoSuchStream { .. })) => {}
-        (RegionQuery::ConsumerReady { scan, .. }, RegionAnswer::Ready { has_records: false, scan: scanned, .. }) => *scan = scanned,
+        (Err(Refusal::NoSuchStream { .. }), Query::Records { from: ReadStart::Newest, wait: true, .. }) => {}
+        (Ok(Reply::Ready(readiness)), Query::ConsumerReady { scan, .. }) if !readiness.has_records => *scan = readiness.scan,
         _ => return None,
     }
-    Some(GroupRequest { body: codec::encode(&next).into(), credential: query.credential.clone() })
+    Some(GroupRequest { body: wire::encode_query(&next).into(), credential: query.credential.clone() })
 }
 
 struct HeldWatch {

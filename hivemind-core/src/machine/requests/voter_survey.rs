@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use hivemind_records::internal::{Query, wire};
 use imbl::OrdSet;
 
 use crate::cluster_state::ClusterState;
@@ -21,8 +22,8 @@ use crate::message::GroupMessage;
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::own_membership::is_down;
 use crate::raft::configuration::Configuration;
-use crate::regions::{DEFAULT_TABLE, GLOBAL, RegionQuery, StreamName};
-use crate::wire::{codec, feature};
+use crate::regions::{DEFAULT_TABLE, GLOBAL, StreamName};
+use crate::wire::feature;
 
 /// The reads of surveys have counters from this value on. The middle bits number the survey, and the lowest bits number the read.
 const FIRST_COUNTER: u64 = 1 << 62;
@@ -98,7 +99,7 @@ impl Surveys {
             survey.ask_for_reports(id, view.state, ctx);
         }
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let query: Bytes = codec::encode(&RegionQuery::Exact { stream, revisions: Vec::new() }).into();
+        let query: Bytes = wire::encode_query(&Query::Exact { stream, revisions: Vec::new() }).into();
         for (group, voter) in survey.pending.clone().into_iter().filter(|(group, _)| *group != GroupId::CONTROL) {
             // Without a leader, only the first read shows whether the voter has a copy.
             for is_linearizable in [false, true] {

@@ -1,5 +1,7 @@
 //! Passes messages, timers and requests about runs to their components, with the data of the region and of the cluster that these need.
 
+use hivemind_records::internal::{Operation, wire};
+
 use crate::context::DropReason;
 use crate::groups::AccessRules;
 use crate::groups::Call;
@@ -7,10 +9,9 @@ use crate::ids::{NodeId, RequestId};
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Effect, Machine, Phase, Reply};
 use crate::message::RunsMessage;
-use crate::regions::{GLOBAL, RegionCommand};
+use crate::regions::GLOBAL;
 use crate::runs::{OutputRequest, VacatedNames, VoterView, answer_question, send_response};
 use crate::wire::access::PresentedSecret;
-use crate::wire::codec;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 use crate::wire::run_order::{QuestionError, RunQuestion, RunResponse};
@@ -49,7 +50,7 @@ impl Machine {
         let Some(view) = voter_view!(self) else { return self.runs.dispatcher.pause() };
         if let Some(command) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
             let call = Call { request: DISPATCHER_REQUEST, is_patient: false };
-            self.groups.propose(call, GLOBAL, codec::encode(&RegionCommand::Runs(command)).into(), &context!(self));
+            self.groups.propose(call, GLOBAL, wire::encode_operation(&Operation::Runs { command }).into(), &context!(self));
         }
         if let Some(through) = self.runs.dispatcher.take_settled_departure() {
             self.propose(ControlOperation::ConfirmRunsEnded { through }, ProposalOrigin::Node);

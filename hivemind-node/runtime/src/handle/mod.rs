@@ -6,6 +6,7 @@ pub(crate) mod event_queue;
 mod group_calls;
 pub(crate) mod recent_commit;
 mod region_access;
+mod released;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
 pub(crate) mod tunnels;
@@ -42,8 +43,9 @@ use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
 pub(crate) use group_calls::group_of;
-pub use region_access::{ask_later, propose_later, until_offline};
-pub(crate) use region_access::{propose_encoded, propose_patiently};
+pub use region_access::until_offline;
+pub(crate) use released::propose_encoded;
+pub use released::{ask_later, propose_later};
 use table_copies::{CopyStatus, TableCopies};
 
 use crate::ca_key_store::CaKeyStore;

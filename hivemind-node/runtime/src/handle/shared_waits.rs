@@ -4,8 +4,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use hivemind_client::ClientError;
+use hivemind_client::internal::{Page, Reply};
 use hivemind_core::ids::GroupId;
-use hivemind_core::regions::{RegionAnswer, Revision};
+use hivemind_core::regions::Revision;
 use tokio::sync::OnceCell;
 
 /// A recovery skips at least this many revisions.
@@ -13,7 +14,7 @@ const SKIPPED_BY_RECOVERY: u64 = 1 << 32;
 
 /// The group, and the encoded request without its position.
 type Key = (GroupId, Vec<u8>);
-type Answer = Result<RegionAnswer, ClientError>;
+type Answer = Result<Reply, ClientError>;
 
 /// A query for the records after `from`.
 #[derive(Debug)]
@@ -32,15 +33,15 @@ impl SharedWaits {
         let Some(wait) = self.join(key, position) else { return ask(position).await };
         match wait.answer.get_or_init(|| ask(wait.from)).await.clone() {
             answer if wait.from == position => answer,
-            Ok(RegionAnswer::Records { mut records, through, has_gap: false, has_more })
+            Ok(Reply::Page(Page { mut records, through, has_gap: false, has_more }))
                 if through.0.saturating_sub(wait.from.0) < SKIPPED_BY_RECOVERY =>
             {
                 records.retain(|record| record.revision > position);
-                Ok(RegionAnswer::Records { records, through: through.max(position), has_gap: false, has_more })
+                Ok(Reply::Page(Page { records, through: through.max(position), has_gap: false, has_more }))
             }
+            // Whether there is a gap or a lost record depends on the position.
+            Ok(_) | Err(ClientError::Refused(_)) => ask(position).await,
             Err(error) => Err(error),
-            // Whether there is a gap depends on the position.
-            Ok(_) => ask(position).await,
         }
     }
 
@@ -80,10 +81,10 @@ mod tests {
                 Arc::new(Record { revision, subject, body, author, time: Timestamp(0), expires: None, is_deletion: false })
             };
             let records = [4, 6, 8].map(Revision).into_iter().filter(|revision| *revision > from).map(record).collect();
-            Ok(RegionAnswer::Records { records, through: Revision(through), has_gap, has_more: false })
+            Ok(Reply::Page(Page { records, through: Revision(through), has_gap, has_more: false }))
         };
         let watcher = async |position| match waits.ask((GroupId(1), Vec::new()), Revision(position), &ask).await {
-            Ok(RegionAnswer::Records { records, .. }) => records.iter().map(|record| record.revision.0).collect::<Vec<_>>(),
+            Ok(Reply::Page(Page { records, .. })) => records.iter().map(|record| record.revision.0).collect::<Vec<_>>(),
             other => panic!("{other:?}"),
         };
         let got = tokio::join!(biased; watcher(5), watcher(7), watcher(3));

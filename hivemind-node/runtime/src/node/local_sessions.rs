@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use hivemind_client::later::{LaterAnswer, LaterQuery};
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_client::{Consistency, KeyClient};
 use hivemind_core::view::View;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use crate::handle::{NodeHandle, ask_later};
+use crate::handle::NodeHandle;
 
 /// The file in the data folder with the last boot that each region knows. A line has its name, and 16 hexadecimal digits.
 const FILE: &str = "region-boots-1";
@@ -71,7 +71,7 @@ async fn save(path: PathBuf, boots: &Boots) -> io::Result<()> {
 /// Returns false if it must be repeated.
 async fn end_own_sessions(node: &NodeHandle, region: &str) -> bool {
     let keys = KeyClient { node, region: node.region(region) };
-    while let Ok(LaterAnswer::OwnSessions(ids)) = ask_later(node, &keys.region, &LaterQuery::OwnSessions, Consistency::Latest).await {
+    while let Ok(ids) = keys.read(requests::OwnSessions {}, Consistency::Latest).await {
         if ids.is_empty() {
             return true;
         }

@@ -5,10 +5,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::registry::{Entry, EntryPath, TABLE};
+use hivemind_client::internal::Refused as _;
 use hivemind_client::{ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{NewRecord, RegionError, StreamName, SubjectFilter};
+use hivemind_core::regions::{NewRecord, StreamName, SubjectFilter};
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
@@ -50,7 +51,7 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     let mut pages = KeyPages::new(RecordSelection::new(table.clone(), SubjectFilter::new("srv/*/*")?));
     while !pages.is_complete() {
         let page = match region.records(&pages.query(PAGE), Consistency::Latest).await {
-            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => return Ok(()),
+            Err(error) if error.is_missing_stream() => return Ok(()),
             page => page?,
         };
         for record in page.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()) {
@@ -59,7 +60,8 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
                 let deletion = NewRecord { expected: Some(record.revision), ..NewRecord::deletion(record.subject.clone()) };
                 match region.write(&table, vec![deletion]).await {
                     // A conflict means that it was registered again.
-                    Ok(_) | Err(ClientError::Refused(RegionError::Conflict { .. })) => {}
+                    Ok(_) => {}
+                    Err(error) if error.is_conflict() => {}
                     Err(error) => return Err(error),
                 }
             }

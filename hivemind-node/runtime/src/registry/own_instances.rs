@@ -1,8 +1,9 @@
 //! Finds the entries of the registry that lead to this node's host. A plain host has no copy of the registry.
 
 use hivemind_api::registry::{EntryPath, TABLE};
+use hivemind_client::internal::{Query, Refused as _, Requests as _};
 use hivemind_client::{ClientError, Consistency, NodeSide as _};
-use hivemind_core::regions::{RegionError, RegionQuery, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{StreamName, Subject, SubjectFilter};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::catalog::{ServiceEntry, names};
@@ -27,9 +28,9 @@ pub async fn own_instances(node: &NodeHandle, own: &MemberInfo, service: &str) -
     let mut found = Vec::new();
     let mut after = None;
     loop {
-        let query = RegionQuery::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after, limit: 200 };
-        let page = match region.records(&query, Consistency::Latest).await {
-            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => return Ok(found),
+        let query = Query::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after, limit: 200 };
+        let page = match region.page(&query, Consistency::Latest).await {
+            Err(error) if error.is_missing_stream() => return Ok(found),
             page => page?,
         };
         let instances = page.records.iter().filter_map(|record| EntryInstances::of(record)).flat_map(|entry| entry.instances);

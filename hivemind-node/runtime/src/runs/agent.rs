@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{RegionCommand, RunCommand};
+use hivemind_core::regions::RunCommand;
 use hivemind_core::wire::host_selector::{HostDescription, MethodDescription, VERSION_LABEL};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
@@ -155,7 +156,7 @@ async fn describe_host(
         // A recovery may have lost the description.
         let current = Some((status.machine.position.map(|position| position.epoch.generation), description.clone()));
         if current != accepted {
-            if region.change(&RegionCommand::Runs(RunCommand::Describe { host: host.clone(), description })).await.is_err() {
+            if region.propose(requests::Runs { command: RunCommand::Describe { host: host.clone(), description } }).await.is_err() {
                 sleep(backoff.next_delay()).await;
                 continue;
             }

@@ -4,13 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use hivemind_client::internal::RetryPolicy;
+use hivemind_client::internal::{Requests as _, RetryPolicy, requests};
 use hivemind_client::{ClientError, Consistency, HttpClient, NodeSide as _, RegionClient};
 use hivemind_core::ids::NodeName;
 use hivemind_core::keys::Keys;
-use hivemind_core::regions::{
-    RegionAnswer, RegionCommand, RegionQuery, RegionResult, RunAnswer, RunChanges, RunCommand, RunQuery, RunSummary, SubjectFilter,
-};
+use hivemind_core::regions::{RunChanges, RunCommand, RunSummary, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::host_selector::HostSelector;
@@ -170,10 +168,9 @@ impl RunClient {
             // The node at the other end does that.
             Access::Http(_) => None,
         };
-        match self.change(RunCommand::Send { run: Arc::new(run), targets, author: Arc::clone(self.region.author()), credential }).await? {
-            RegionResult::Written { first, .. } => Ok(RunId(first.0)),
-            _ => Err(ClientError::Unsupported.into()),
-        }
+        let sent =
+            self.change(RunCommand::Send { run: Arc::new(run), targets, author: Arc::clone(self.region.author()), credential }).await?;
+        Ok(sent.ok_or(ClientError::OutcomeUnknown)?)
     }
 
     /// Checks the signature and the time of a run. Returns the credential of this client.
@@ -201,14 +198,17 @@ impl RunClient {
         self.change(RunCommand::Cancel { id, author: Arc::clone(self.region.author()), is_forced }).await.map(drop)
     }
 
-    async fn change(&self, command: RunCommand) -> Result<RegionResult, RunClientError> {
+    async fn change(&self, command: RunCommand) -> Result<Option<RunId>, RunClientError> {
         Ok(RetryPolicy::attempts(ATTEMPTS).run(|| self.change_once(&command)).await?)
     }
 
-    async fn change_once(&self, command: &RunCommand) -> Result<RegionResult, ClientError> {
+    async fn change_once(&self, command: &RunCommand) -> Result<Option<RunId>, ClientError> {
         match &self.access {
-            Access::Node(_) => self.region.change(&RegionCommand::Runs(command.clone())).await,
-            Access::Http(client) => Box::pin(http::change(client, command)).await,
+            Access::Node(_) => {
+                let sent = self.region.propose(requests::Runs { command: command.clone() }).await?;
+                Ok(sent.map(|written| RunId(written.first.0)))
+            }
+            Access::Http(client) => Box::pin(http::change(client, command)).await.map(Some),
         }
     }
 
@@ -217,10 +217,7 @@ impl RunClient {
     /// # Errors
     /// [`RunClientError`].
     pub async fn list(&self, filter: SubjectFilter, before: Option<RunId>, limit: u32) -> Result<Vec<RunSummary>, RunClientError> {
-        match self.region.ask(&RegionQuery::Runs(RunQuery::List { before, filter, limit }), Consistency::Latest).await? {
-            RegionAnswer::Runs(RunAnswer::List(runs)) => Ok(runs),
-            _ => Err(ClientError::Unsupported.into()),
-        }
+        Ok(self.region.read(requests::ListRuns { before, filter, limit }, Consistency::Latest).await?)
     }
 
     /// A run, and its targets that have changed after a version: 0 at first, then [`RunChanges::through`]. With `wait`, this waits up to
@@ -230,10 +227,7 @@ impl RunClient {
     /// [`RunClientError`].
     pub async fn changes(&self, id: RunId, after: u64, wait: bool) -> Result<RunChanges, RunClientError> {
         let consistency = if wait { Consistency::Stale } else { Consistency::Latest };
-        match self.region.ask(&RegionQuery::Runs(RunQuery::Run { id, after, wait }), consistency).await? {
-            RegionAnswer::Runs(RunAnswer::Run(changes)) => Ok(*changes),
-            _ => Err(ClientError::Unsupported.into()),
-        }
+        Ok(*self.region.read(requests::FollowRun { id, after, wait }, consistency).await?)
     }
 
     /// Waits until all targets have ended, and returns their results. It also waits while no voter answers.

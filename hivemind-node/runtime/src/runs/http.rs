@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use data_encoding::{BASE64, HEXLOWER};
 use hivemind_api::model::{self, RunTargetState};
-use hivemind_client::{ClientError, HttpClient, RegionResult, Revision, routes};
+use hivemind_client::{ClientError, HttpClient, routes};
 use hivemind_core::ids::{ClusterId, Digest256, NodeName};
 use hivemind_core::regions::RunCommand;
 use hivemind_core::wire::codec;
@@ -51,7 +51,7 @@ pub(super) async fn cluster_of(http: &HttpClient, targets: &[NodeName]) -> Resul
     u64::from_str_radix(&selected.cluster, 16).map(ClusterId).map_err(|_| ClientError::Unsupported)
 }
 
-pub(super) async fn change(http: &HttpClient, command: &RunCommand) -> Result<RegionResult, ClientError> {
+pub(super) async fn change(http: &HttpClient, command: &RunCommand) -> Result<RunId, ClientError> {
     let request = match command {
         RunCommand::Send { run, targets, .. } => {
             let targets = targets.iter().map(ToString::to_string).collect();
@@ -60,8 +60,7 @@ pub(super) async fn change(http: &HttpClient, command: &RunCommand) -> Result<Re
         RunCommand::Cancel { id, is_forced, .. } => routes::cancel_run(id).post().json(&model::CancelBody { force: *is_forced }),
         _ => return Err(ClientError::NeedsNode),
     };
-    let RunId(id) = http.call::<model::RunRef>(&request).await?.id.parse().map_err(|_| ClientError::OutcomeUnknown)?;
-    Ok(RegionResult::Written { first: Revision(id), written: 1 })
+    http.call::<model::RunRef>(&request).await?.id.parse().map_err(|_| ClientError::OutcomeUnknown)
 }
 
 pub(super) async fn wait(http: &HttpClient, id: RunId) -> Result<BTreeMap<NodeName, TargetResult>, ClientError> {

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
+use hivemind_client::internal::{Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{ConsumerConfig, Delivery, Record, RegionCommand, RegionError, Settlement, StreamName, SubjectFilter};
+use hivemind_core::regions::{ConsumerConfig, Delivery, Record, Settlement, StreamName, SubjectFilter};
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
 use ring::digest::{SHA256, digest};
@@ -134,11 +135,11 @@ impl Forwarder {
             };
             let batch = match batch {
                 Ok(batch) => batch,
-                Err(ClientError::Refused(RegionError::NoSuchConsumer { .. })) => match self.create_consumer().await {
+                Err(error) if error.is_missing_consumer() => match self.create_consumer().await {
                     Ok(()) => continue,
                     Err(error) => return Ok(Some(self.describe(&error))),
                 },
-                Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => {
+                Err(error) if error.is_missing_stream() => {
                     // The first message of any host creates it.
                     let _ = self.region.wait_for_stream(&stream()).await;
                     Vec::new()
@@ -213,8 +214,8 @@ impl Forwarder {
 
     async fn create_consumer(&self) -> Result<(), ClientError> {
         let config = ConsumerConfig { filter: SubjectFilter::new(&format!("*.{METHOD}.>"))?, max_attempts: 0, ..ConsumerConfig::default() };
-        let command = RegionCommand::ConfigureConsumer { stream: stream(), consumer: self.consumer(), config, start: None };
-        self.region.change(&command).await.map(drop)
+        let command = requests::ConfigureConsumer { stream: stream(), consumer: self.consumer(), config, start: None };
+        self.region.propose(command).await
     }
 
     fn describe(&self, error: &ClientError) -> String {

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_client::later::{LaterAnswer, LaterQuery};
+use hivemind_client::internal::{Refusal, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{NewRecord, Record, RegionError, Revision, Subject};
+use hivemind_core::regions::{NewRecord, Record, Revision, Subject};
 use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
@@ -137,11 +137,11 @@ impl Sender {
                 Ok(())
             }
             // The stream has removed the newest event, or has events whose confirmation was lost.
-            Err(ClientError::Refused(RegionError::Conflict { .. })) => {
+            Err(error) if error.is_conflict() => {
                 self.newest = None;
                 Ok(())
             }
-            Err(ClientError::Refused(RegionError::BodyTooLarge { .. })) => Err(SendError::TooLarge),
+            Err(error) if matches!(error.refusal(), Some(Refusal::BodyTooLarge { .. })) => Err(SendError::TooLarge),
             Err(error) => Err(error.into()),
         }
     }
@@ -150,9 +150,9 @@ impl Sender {
     async fn find_newest(&self, subject: &Subject) -> Result<Revision, SendError> {
         let newest = match self.region.newest(&stream(), subject.as_str(), Consistency::Latest).await {
             // The first event creates the stream.
-            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => None,
+            Err(error) if error.is_missing_stream() => None,
             // The stream may be protected.
-            Err(ClientError::Refused(error)) if error.is_denial() && self.has_feature(RECORDS_3) => self.own_event(subject).await?,
+            Err(error) if error.is_denial() && self.has_feature(RECORDS_3) => self.own_event(subject).await?,
             newest => newest?,
         };
         // Others may write to the subject too, if they have the grant. Their numbers mean nothing.
@@ -174,10 +174,7 @@ impl Sender {
     }
 
     async fn own_event(&self, subject: &Subject) -> Result<Option<Arc<Record>>, ClientError> {
-        match hivemind_runtime::ask_later(&self.node, &self.region, &LaterQuery::OwnEvent(subject.clone()), Consistency::Latest).await? {
-            LaterAnswer::OwnEvent(event) => Ok(event),
-            _ => Err(ClientError::Unsupported),
-        }
+        self.region.read(requests::OwnEvent { subject: subject.clone() }, Consistency::Latest).await
     }
 
     /// Shows what needs an operator. Without a majority of the voters, the node shows that itself.

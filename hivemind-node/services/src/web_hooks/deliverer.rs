@@ -10,10 +10,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use hivemind_api::registry::TABLE;
+use hivemind_client::internal::{Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::ids::NodeId;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, StreamName, Subject};
+use hivemind_core::regions::{Record, Revision, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -89,13 +90,13 @@ impl WebHookDeliveries {
             Deliverer { node, region, shared: self.0, tasks, hooks, workers, view: None, former_orphans, due: BTreeSet::new() };
         loop {
             let result = deliverer.follow().await;
-            let is_table_missing = matches!(result, Err(ClientError::Refused(RegionError::NoSuchStream { .. })));
+            let is_table_missing = matches!(&result, Err(error) if error.is_missing_stream());
             if is_table_missing {
                 deliverer.hooks.clear();
                 deliverer.assign_all();
             }
             let (region, is_voter) = (&deliverer.region, deliverer.is_voter());
-            let is_denied = matches!(&result, Err(ClientError::Refused(error)) if error.is_denial());
+            let is_denied = matches!(&result, Err(error) if error.is_denial());
             let pause = match result {
                 _ if is_denied => RETRY_PAUSE,
                 Ok(()) if deliverer.is_involved() => Duration::ZERO,
@@ -290,14 +291,14 @@ impl Deliverer {
         if !self.is_voter() {
             return;
         }
-        let answer = self.region.ask(&RegionQuery::Consumers { stream: table() }, Consistency::Stale).await;
-        let Ok(RegionAnswer::Consumers(consumers)) = answer else { return };
+        let answer = self.region.read(requests::Consumers { stream: table() }, Consistency::Stale).await;
+        let Ok(consumers) = answer else { return };
         let owned: BTreeSet<StreamName> = self.hooks.values().map(WebHook::consumer).collect();
         let orphans = consumers.into_iter().map(|status| status.name).filter(|name| WebHook::owns_consumer(name) && !owned.contains(name));
         let orphans: BTreeSet<StreamName> = orphans.collect();
         for consumer in orphans.intersection(&self.former_orphans) {
             // If this fails, the next look repeats it.
-            let _ = self.region.change(&RegionCommand::DeleteConsumer { stream: table(), consumer: consumer.clone() }).await;
+            let _ = self.region.propose(requests::DeleteConsumer { stream: table(), consumer: consumer.clone() }).await;
         }
         self.former_orphans = orphans;
     }

@@ -1,7 +1,8 @@
 //! Changes that the leader makes to stored web-hooks: it parks those of revoked credentials, and hides the queries of earlier versions.
 
+use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, RegionClient};
-use hivemind_core::regions::{NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, Subject, SubjectFilter};
+use hivemind_core::regions::{NewRecord, Subject, SubjectFilter};
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
 
@@ -17,8 +18,8 @@ pub(super) fn is_due(hook: &WebHook, view: &View) -> bool {
 /// Makes the changes that are due for the hook with this key.
 pub(super) async fn rewrite(node: &NodeHandle, region: &RegionClient, key: &Subject) -> Result<(), ClientError> {
     let filter = SubjectFilter::new(key.as_str()).expect("the key of a hook is a valid filter");
-    let query = RegionQuery::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: 1 };
-    let Some(record) = region.records(&query, Consistency::Latest).await?.records.pop() else { return Ok(()) };
+    let query = Query::Newest { stream: table(), filter, prefix: String::new(), after: None, limit: 1 };
+    let Some(record) = region.page(&query, Consistency::Latest).await?.records.pop() else { return Ok(()) };
     // In a view that is older than the record, a new credential would look like a revoked one.
     node.read().await.map_err(|_| ClientError::Unavailable)?;
     let view = node.view().ok_or(ClientError::Unavailable)?;
@@ -41,18 +42,17 @@ pub(super) async fn rewrite(node: &NodeHandle, region: &RegionClient, key: &Subj
 
 /// Moves the query of a hook to its consumer.
 async fn hide_query(region: &RegionClient, hook: &mut WebHook) -> Result<(), ClientError> {
-    let query = RegionQuery::ReaderSecret { stream: table(), consumer: hook.consumer() };
-    let mut secrets = match region.ask(&query, Consistency::Latest).await {
-        Ok(RegionAnswer::ReaderSecret(secret)) => HookSecrets::of(secret.as_ref()),
+    let query = requests::ConsumerSecret { stream: table(), consumer: hook.consumer() };
+    let mut secrets = match region.read(query, Consistency::Latest).await {
+        Ok(secret) => HookSecrets::of(secret.as_ref()),
         // Such a hook must be registered again in any case.
-        Err(ClientError::Refused(RegionError::NoSuchConsumer { .. })) => {
+        Err(error) if error.is_missing_consumer() => {
             hook.hide_query(&mut HookSecrets::default());
             return Ok(());
         }
-        Ok(_) => return Err(ClientError::Unsupported),
         Err(error) => return Err(error),
     };
     hook.hide_query(&mut secrets);
     let config = hook.consumer_config(&secrets);
-    region.change(&RegionCommand::ConfigureConsumer { stream: table(), consumer: hook.consumer(), config, start: None }).await.map(drop)
+    region.propose(requests::ConfigureConsumer { stream: table(), consumer: hook.consumer(), config, start: None }).await
 }

@@ -6,8 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, ConsumerReader, NodeSide as _, RegionClient};
-use hivemind_core::regions::{Delivery, NewRecord, Record, RegionAnswer, RegionError, RegionQuery, Revision, Settlement, Subject};
+use hivemind_core::regions::{Delivery, NewRecord, Record, Revision, Settlement, Subject};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
@@ -159,7 +160,7 @@ impl Worker {
                 None => Ok(()),
                 Some(failure) => self.on_failure(failure).await,
             },
-            Err(ClientError::Refused(RegionError::NoSuchConsumer { .. })) => {
+            Err(error) if error.is_missing_consumer() => {
                 // Usually, the hook was just deleted.
                 self.pause(MAX_BATCH_TIME).await?;
                 self.park("its consumer was deleted, with its secrets; register the hook again").await;
@@ -217,12 +218,10 @@ impl Worker {
     /// Reads the secrets of the hook, unless they are known.
     async fn load_secrets(&mut self) -> Result<(), ClientError> {
         if self.secrets.is_none() {
-            let query = RegionQuery::ReaderSecret { stream: table(), consumer: self.hook.consumer() };
+            let query = requests::ConsumerSecret { stream: table(), consumer: self.hook.consumer() };
             // A voter that is behind may not have the query yet.
             let consistency = if self.hook.hides_query() { Consistency::Latest } else { Consistency::Stale };
-            let RegionAnswer::ReaderSecret(secret) = self.region.ask(&query, consistency).await? else {
-                return Err(ClientError::Unsupported);
-            };
+            let secret = self.region.read(query, consistency).await?;
             let secrets = HookSecrets::of(secret.as_ref());
             let whole = self.hook.clone().with_query(&secrets);
             self.receiver.url = whole.url().map_err(|_| ClientError::Unsupported)?;
@@ -282,9 +281,9 @@ impl Worker {
 
     /// Reports a change of the entry itself. It stands for everything that the table does not have any more.
     async fn report_gap(&mut self) -> Result<Option<Failure>, Stopped> {
-        let query = RegionQuery::Exact { stream: table(), revisions: Vec::new() };
+        let query = Query::Exact { stream: table(), revisions: Vec::new() };
         // If the region does not answer, the next call tries again.
-        let Ok(now) = self.region.records(&query, Consistency::Latest).await else { return Ok(None) };
+        let Ok(now) = self.region.page(&query, Consistency::Latest).await else { return Ok(None) };
         if self.load_secrets().await.is_err() {
             return Ok(None);
         }

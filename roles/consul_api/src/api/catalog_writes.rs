@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use hivemind_api::registry::{Entry, EntryPath, OutsideService, TABLE};
+use hivemind_client::internal::Refused as _;
 use hivemind_client::{
-    ClientError, Consistency, KeyPages, NewRecord, NodeSide as _, RecordSelection, RegionError, Revision, StreamConfig, StreamName,
-    Subject, SubjectFilter,
+    ClientError, Consistency, KeyPages, NewRecord, NodeSide as _, RecordSelection, Revision, StreamConfig, StreamName, Subject,
+    SubjectFilter,
 };
 use hivemind_sections::catalog::{CheckState, OutsideNode, ServiceEntry, names};
 use hivemind_sections::limits::short_line;
@@ -240,7 +241,7 @@ async fn change(request: &Request<'_>, name: &str, written: Option<&str>, edit: 
         let shown = |directory: &Directory| directory.hosts_named(name);
         let former = shown(&directory.borrow());
         match registry.write(&table(), records).await {
-            Err(ClientError::Refused(RegionError::Conflict { .. })) => continue,
+            Err(error) if error.is_conflict() => continue,
             result => result?,
         };
         if after.entries() != before.entries() && !registry.was_repeated() {
@@ -290,7 +291,7 @@ async fn read_entries(request: &Request<'_>, node: &str) -> Result<Option<Stored
     let label = names::label(&node.to_lowercase());
     while !pages.is_complete() {
         let page = match region.records(&pages.query(u32::MAX), Consistency::Latest).await {
-            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => return Ok(None),
+            Err(error) if error.is_missing_stream() => return Ok(None),
             page => page?,
         };
         pages.advance(&page);

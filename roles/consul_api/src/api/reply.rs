@@ -3,7 +3,8 @@
 use std::fmt::Display;
 
 use bytes::Bytes;
-use hivemind_client::{ClientError, RegionError};
+use hivemind_client::ClientError;
+use hivemind_client::internal::{Refusal as RegionRefusal, Refused as _};
 use hivemind_sections::ServiceRequestError;
 use http::header::{CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
@@ -57,13 +58,17 @@ impl Refusal {
 
 impl From<ClientError> for Refusal {
     fn from(error: ClientError) -> Self {
+        if let Some(refusal) = error.refusal() {
+            return match refusal {
+                _ if refusal.is_denial() => Refusal::denied(error),
+                RegionRefusal::TooLarge { .. } | RegionRefusal::BodyTooLarge { .. } => Refusal::too_large(error),
+                RegionRefusal::InvalidSubject { .. } => Refusal::bad(error),
+                _ => Refusal::failed(error),
+            };
+        }
         match &error {
-            _ if error.is_about_lost_records() => Refusal::failed(error),
-            ClientError::Refused(refused) if refused.is_denial() => Refusal::denied(error),
-            ClientError::Refused(RegionError::TooLarge { .. } | RegionError::BodyTooLarge { .. }) | ClientError::TooLarge { .. } => {
-                Refusal::too_large(error)
-            }
-            ClientError::Refused(RegionError::InvalidSubject { .. }) | ClientError::Subject(_) => Refusal::bad(error),
+            ClientError::TooLarge { .. } => Refusal::too_large(error),
+            ClientError::Subject(_) => Refusal::bad(error),
             ClientError::Unavailable => Refusal::no_leader(),
             ClientError::Busy => Refusal(StatusCode::TOO_MANY_REQUESTS, error.to_string()),
             ClientError::Unsupported => Refusal::failed("the feature sessions is not enabled yet; `hivemind features list` shows why"),

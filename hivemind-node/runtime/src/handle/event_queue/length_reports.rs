@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use hivemind_client::later::{self, LaterCommand, QueueLength};
+use hivemind_client::internal::{Operation, wire};
+use hivemind_client::later::QueueLength;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::GLOBAL;
 use tokio::sync::{Notify, watch};
@@ -40,7 +41,7 @@ pub(super) async fn report_lengths(node: &NodeHandle, lengths: &mut watch::Recei
             let length = total(&lengths.borrow());
             if Some(length) != reported {
                 confirmed.send_replace(None);
-                let body = later::encode(&LaterCommand::ReportQueue { host: host.clone(), length }).into();
+                let body = wire::encode_operation(&Operation::ReportQueue { host: host.clone(), length }).into();
                 let outcome = node.propose_to_group(GLOBAL, GroupRequest { body, credential: None }).await;
                 reported = matches!(outcome, GroupOutcome::Applied { .. }).then_some(length);
                 confirmed.send_replace(reported);

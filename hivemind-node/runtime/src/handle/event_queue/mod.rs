@@ -13,12 +13,13 @@ use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_api::model::SetAsideEvent;
+use hivemind_client::internal::Refusal;
 use hivemind_client::later::{QueueLength, QueuedBatch, QueuedEvent};
 use hivemind_client::{ClientError, NodeSide as _, RegionClient};
 use hivemind_core::groups::AccessError;
 use hivemind_core::keys::hash;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{NewRecord, RegionError, StreamName};
+use hivemind_core::regions::{NewRecord, StreamName};
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, SITES};
@@ -207,7 +208,7 @@ impl<'a> EventQueue<'a> {
         for record in records {
             if record.expected.is_some() || record.lifetime_ms.is_some() || record.is_deletion {
                 let reason = "a queued event cannot have a condition or a lifetime, or be a deletion".to_owned();
-                return Err(RegionError::InvalidSubject { text: record.subject.to_string(), reason }.into());
+                return Err(Refusal::InvalidSubject { text: record.subject.to_string(), reason }.into());
             }
             batch.events.push(QueuedEvent::new(record.subject.clone(), record.body.clone(), now));
         }
@@ -222,7 +223,7 @@ impl<'a> EventQueue<'a> {
             .node
             .view()
             .and_then(|view| Some(view.cluster_state.credential_table().find_valid(&secret.hash(), self.node.wall_time())?.id));
-        let id = id.ok_or(RegionError::Denied(AccessError::UnknownCredential))?;
+        let id = id.ok_or(Refusal::Denied(AccessError::UnknownCredential))?;
         Ok(Caller { author, credential: Some(SealedCredential::seal(id, secret, self.node.identity().keys())) })
     }
 

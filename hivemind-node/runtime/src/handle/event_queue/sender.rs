@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_client::ClientError;
-use hivemind_client::later::{self, LaterCommand, QueuedBatch};
+use hivemind_client::internal::{Refusal, Request as _, requests, wire};
+use hivemind_client::later::QueuedBatch;
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::NodeName;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{EVENTS, RegionCommand, RegionError, RegionResult, StreamConfig};
+use hivemind_core::regions::{EVENTS, StreamConfig};
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::Backoff;
 use tokio::sync::oneshot;
@@ -90,7 +91,7 @@ impl Sender {
             Err(error @ ClientError::NoSuchRegion { .. }) => self.queue.run(move |store| store.refuse(&entries, &error.to_string())).await,
             Err(ClientError::Refused(error)) if !error.is_about_lost_records() => {
                 entries.truncate(entries.chunk_by(share_command).next().map_or(0, <[Entry]>::len));
-                self.handle_refusal(entries, error).await
+                self.handle_refusal(entries, error.into()).await
             }
             Err(error) => Err(error),
         }
@@ -128,13 +129,13 @@ impl Sender {
 
     fn command_for(&self, run: &[Entry], needs_previous: bool) -> Result<GroupRequest, ClientError> {
         let credential = match &run[0].caller.credential {
-            Some(sealed) => Some(sealed.open(self.node.identity().keys()).ok_or(RegionError::Denied(AccessError::UnknownCredential))?),
+            Some(sealed) => Some(sealed.open(self.node.identity().keys()).ok_or(Refusal::Denied(AccessError::UnknownCredential))?),
             None => None,
         };
         let mut batch = self.empty_batch(&run[0]);
         batch.needs_previous = needs_previous;
         batch.events = run.iter().map(|entry| entry.event.clone()).collect();
-        Ok(GroupRequest { body: later::encode(&LaterCommand::WriteQueued(batch)).into(), credential })
+        Ok(GroupRequest { body: encode(batch).into(), credential })
     }
 
     /// Passes a command to the node, and does not wait for its outcome.
@@ -152,24 +153,20 @@ impl Sender {
     }
 
     /// Sets the events of a command aside, or prepares a round that finds the ones at fault.
-    async fn handle_refusal(&mut self, run: Vec<Entry>, error: RegionError) -> Result<(), ClientError> {
+    async fn handle_refusal(&mut self, run: Vec<Entry>, error: Refusal) -> Result<(), ClientError> {
         // An earlier attempt may have succeeded without an answer, before the caller lost its rights.
-        let question = later::encode(&LaterCommand::WriteQueued(self.empty_batch(&run[0])));
+        let question = encode(self.empty_batch(&run[0]));
         let count = arrived(self.propose(GroupRequest { body: question.into(), credential: None }).await?).await?;
         if count > 0 {
             return self.confirm(run, count).await;
         }
         let concerns_all = match &error {
-            RegionError::NoSuchStream { stream } if stream.as_str() == EVENTS && *self.queue.region == *RegionName::GLOBAL => {
+            Refusal::NoSuchStream { stream } if stream.as_str() == EVENTS && *self.queue.region == *RegionName::GLOBAL => {
                 // Each host may create this stream, as with a plain write.
-                let create = RegionCommand::ConfigureStream { stream: stream.clone(), config: StreamConfig::events(), is_new: true };
-                return match self.node.region(RegionName::GLOBAL).change(&create).await {
-                    Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => Ok(()),
-                    Err(error) => Err(error),
-                };
+                return self.node.region(RegionName::GLOBAL).create_stream(EVENTS, StreamConfig::events()).await.map(drop);
             }
-            RegionError::BodyTooLarge { .. } => run.len() == 1,
-            RegionError::NoSuchStream { .. } | RegionError::Denied(AccessError::UnknownCredential | AccessError::Credential { .. }) => true,
+            Refusal::BodyTooLarge { .. } => run.len() == 1,
+            Refusal::NoSuchStream { .. } | Refusal::Denied(AccessError::UnknownCredential | AccessError::Credential { .. }) => true,
             _ => run.iter().all(|entry| entry.event.subject == run[0].event.subject),
         };
         if !concerns_all {
@@ -198,11 +195,14 @@ fn share_command(one: &Entry, next: &Entry) -> bool {
     one.stream == next.stream && one.caller == next.caller
 }
 
+fn encode(batch: QueuedBatch) -> Vec<u8> {
+    wire::encode_operation(&requests::WriteQueued { batch: Box::new(batch) }.into())
+}
+
 /// The number of consecutive events that the region has, from the first one of a command on.
 async fn arrived(call: oneshot::Receiver<GroupOutcome>) -> Result<usize, ClientError> {
-    match later::decode_result(&result_of(call.await.unwrap_or(GroupOutcome::Unknown))?) {
-        Some((RegionResult::Written { written, .. }, _)) => Ok(written as usize),
-        Some((RegionResult::Refused(error), _)) => Err(error.into()),
-        _ => Err(ClientError::OutcomeUnknown),
-    }
+    let result = result_of(call.await.unwrap_or(GroupOutcome::Unknown))?;
+    let reply = wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)??;
+    let written = requests::WriteQueued::typed_reply(reply).ok_or(ClientError::OutcomeUnknown)?;
+    Ok(written.count as usize)
 }

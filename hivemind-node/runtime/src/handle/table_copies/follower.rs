@@ -4,10 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_client::internal::{Query, Refused as _};
 use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
 use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{RegionError, RegionQuery, Revision, TableCopy};
+use hivemind_core::regions::{Revision, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_supervisor::TaskOwner as _;
@@ -52,8 +53,8 @@ impl TableCopies {
     }
 
     /// Notes that a program reads a table, and starts to follow it.
-    pub(crate) fn note_read(&self, node: &NodeHandle, view: &View, region: &Arc<str>, query: &RegionQuery) {
-        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return };
+    pub(crate) fn note_read(&self, node: &NodeHandle, view: &View, region: &Arc<str>, query: &Query) {
+        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return };
         if has_replica(view, region) {
             return;
         }
@@ -208,7 +209,7 @@ impl Follower {
                     sleep(RETRY_DELAY).await;
                     contact.ok_or(End::NotNeeded)
                 }
-                Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => Err(End::Missing),
+                Err(error) if error.is_missing_stream() => Err(End::Missing),
                 Err(_) => Err(End::Impossible),
             };
             if let Err(end) = received {
@@ -221,8 +222,7 @@ impl Follower {
     /// Shows a problem while the voters refuse a copy that the node needs.
     fn report(&self, error: Option<&ClientError>) {
         let Some(node) = Some(&self.node).filter(|_| self.is_kept() && !error.is_some_and(is_temporary)) else { return };
-        let (table, error) =
-            (&self.id.table, error.filter(|error| !matches!(error, ClientError::Refused(RegionError::NoSuchStream { .. }))));
+        let (table, error) = (&self.id.table, error.filter(|error| !error.is_missing_stream()));
         let problem = error
             .map(|error| format!("the roles of this host get no registered services, because it cannot read the table {table}: {error}"));
         node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);

@@ -17,8 +17,9 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use hivemind_client::ClientError;
+use hivemind_client::internal::{Page, Query, Refusal, Reply, answer_from_copy};
 use hivemind_core::ids::GroupId;
-use hivemind_core::regions::{ReadStart, RegionAnswer, RegionQuery, Revision, StreamName, TableCopy};
+use hivemind_core::regions::{ReadStart, Revision, StreamName, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
@@ -122,7 +123,7 @@ impl Default for FollowerState {
 
 /// An answer from a copy.
 pub(crate) struct CopiedAnswer {
-    pub(crate) answer: RegionAnswer,
+    pub(crate) answer: Result<Reply, Refusal>,
     /// The answer is as old as this. `None`: the copy is up to date, apart from changes that are on their way.
     pub(crate) stale_since: Option<Timestamp>,
 }
@@ -204,8 +205,8 @@ impl TableCopies {
     }
 
     /// The error for a query that no voter answers, if the copy of its table leaves out some of its keys.
-    pub(crate) fn refusal(&self, region: &Arc<str>, query: &RegionQuery) -> Option<ClientError> {
-        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return None };
+    pub(crate) fn refusal(&self, region: &Arc<str>, query: &Query) -> Option<ClientError> {
+        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return None };
         let id = TableId { region: Arc::clone(region), table: stream.clone() };
         let copied = self.entries().tables.get(&id).filter(|entry| entry.copy.is_some())?.prefixes.clone();
         let prefixes = [self.prefixes_for(stream), copied].into_iter().find(|prefixes| !prefixes.covers(query))?;
@@ -237,13 +238,13 @@ impl TableCopies {
     /// copy is up to date.
     pub(crate) fn answer(
         &self,
-        query: &RegionQuery,
+        query: &Query,
         region: &Arc<str>,
         view: &View,
         credential: Option<&PresentedSecret>,
         is_last_resort: bool,
     ) -> Option<CopiedAnswer> {
-        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return None };
+        let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return None };
         let id = TableId { region: Arc::clone(region), table: stream.clone() };
         let (copy, stale_since) = {
             let entries = self.entries();
@@ -255,9 +256,9 @@ impl TableCopies {
             }
             (entry.copy.clone()?, stale_since)
         };
-        let answer = copy.answer(query, (region, view), credential, is_last_resort)?;
+        let answer = answer_from_copy(&copy, query, (region, view), credential, is_last_resort)?;
         // This node may not know yet what was allowed just now.
-        let is_refused = matches!(answer, RegionAnswer::Refused(_));
+        let is_refused = answer.is_err();
         (is_last_resort || !is_refused).then_some(CopiedAnswer { answer, stale_since })
     }
 
@@ -265,20 +266,20 @@ impl TableCopies {
     /// host watch it. `None`: a voter must answer.
     pub(crate) async fn wait_for_records(
         &self,
-        query: &RegionQuery,
+        query: &Query,
         region: &Arc<str>,
         view: impl Fn() -> Option<Arc<View>>,
         credential: Option<&PresentedSecret>,
-    ) -> Option<RegionAnswer> {
-        let RegionQuery::Records { stream, filter, from: from @ ReadStart::After(_), limit, wait: true } = query else { return None };
+    ) -> Option<Reply> {
+        let Query::Records { stream, filter, from: from @ ReadStart::After(_), limit, wait: true } = query else { return None };
         let id = TableId { region: Arc::clone(region), table: stream.clone() };
         let mut changed = self.entries().tables.get(&id)?.changed.subscribe();
         let (mut from, deadline) = (*from, Instant::now() + MAX_WAIT);
         loop {
-            let query = RegionQuery::Records { stream: stream.clone(), filter: filter.clone(), from, limit: *limit, wait: false };
+            let query = Query::Records { stream: stream.clone(), filter: filter.clone(), from, limit: *limit, wait: false };
             let copied = self.answer(&query, region, &*view()?, credential, false).filter(|copied| copied.stale_since.is_none())?;
-            match copied.answer {
-                RegionAnswer::Records { ref records, through, .. } if records.is_empty() && Instant::now() < deadline => {
+            match copied.answer.ok()? {
+                Reply::Page(Page { ref records, through, .. }) if records.is_empty() && Instant::now() < deadline => {
                     from = ReadStart::After(through);
                 }
                 answer => return Some(answer),

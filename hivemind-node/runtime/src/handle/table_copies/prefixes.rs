@@ -3,8 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
+use hivemind_client::internal::Query;
 use hivemind_client::later::PROTECTED;
-use hivemind_core::regions::{RegionQuery, Subject, SubjectFilter};
+use hivemind_core::regions::{Subject, SubjectFilter};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -54,12 +55,12 @@ impl CopyPrefixes {
     }
 
     /// Whether a copy has every key that the query can select.
-    pub(super) fn covers(&self, query: &RegionQuery) -> bool {
+    pub(super) fn covers(&self, query: &Query) -> bool {
         let is_inside = |text: &str| text.starts_with(PROTECTED) || self.0.iter().any(|prefix| text.starts_with(prefix));
         match query {
             _ if self.is_all() => true,
-            RegionQuery::Newest { prefix, .. } if is_inside(prefix) => true,
-            RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. } => filter.as_str().split(' ').all(is_inside),
+            Query::Newest { prefix, .. } if is_inside(prefix) => true,
+            Query::Newest { filter, .. } | Query::Records { filter, .. } => filter.as_str().split(' ').all(is_inside),
             _ => false,
         }
     }

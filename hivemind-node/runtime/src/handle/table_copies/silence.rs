@@ -8,9 +8,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_client::internal::{Query, wire};
 use hivemind_core::message::GroupRequest;
-use hivemind_core::regions::{DEFAULT_TABLE, RegionQuery, StreamName};
-use hivemind_core::wire::codec;
+use hivemind_core::regions::{DEFAULT_TABLE, StreamName};
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
@@ -93,8 +93,8 @@ impl Probing {
 
     /// Also ends if the region is deleted.
     async fn until_answered(&self, node: &NodeHandle) {
-        let query = RegionQuery::Exact { stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"), revisions: Vec::new() };
-        let probe = GroupRequest { body: codec::encode(&query).into(), credential: None };
+        let query = Query::Exact { stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"), revisions: Vec::new() };
+        let probe = GroupRequest { body: wire::encode_query(&query).into(), credential: None };
         node.wait_for_view(|_| true).await;
         while let Ok(group) = group_of(node, &self.region)
             && node.query_group(group, probe.clone(), false).await.is_none()

@@ -8,12 +8,9 @@ use hivemind_api::model::{
     RetriedRecords,
 };
 use hivemind_api::registry::TABLE;
-use hivemind_client::later::LaterCommand;
+use hivemind_client::internal::{Refusal, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _};
-use hivemind_core::regions::{
-    ConsumerConfig, ConsumerStatus, Delivery, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Settlement,
-    StreamName, SubjectFilter,
-};
+use hivemind_core::regions::{ConsumerConfig, ConsumerStatus, Delivery, Record, Revision, Settlement, StreamName, SubjectFilter};
 use hivemind_services::web_hooks::WebHook;
 
 use super::streams::{STREAM, stream_name};
@@ -107,10 +104,7 @@ fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamNa
 }
 
 async fn statuses(request: &RequestContext) -> Result<Vec<ConsumerStatus>, ApiError> {
-    match RegionAccess::new(request).ask(&RegionQuery::Consumers { stream: stream_name(request)? }).await? {
-        RegionAnswer::Consumers(consumers) => Ok(consumers),
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    RegionAccess::new(request).read(requests::Consumers { stream: stream_name(request)? }).await
 }
 
 fn consumer_json(status: &ConsumerStatus) -> Consumer {
@@ -137,12 +131,10 @@ async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, consumer_name(request)?);
-    let no_consumer = || api_error(RegionError::NoSuchConsumer { consumer: name.clone() }.into());
+    let no_consumer = || api_error(Refusal::NoSuchConsumer { consumer: name.clone() }.into());
     let mut consumer = statuses(request).await?.iter().find(|status| status.name == name).map(consumer_json).ok_or_else(no_consumer)?;
-    let query = RegionQuery::FailedRecords { stream: stream_name(request)?, consumer: name.clone() };
-    let RegionAnswer::FailedRecords(failed) = RegionAccess::new(request).ask(&query).await? else {
-        return Err(api_error(ClientError::Unsupported));
-    };
+    let query = requests::FailedRecords { stream: stream_name(request)?, consumer: name.clone() };
+    let failed = RegionAccess::new(request).read(query).await?;
     // Another one may have failed since the first query.
     consumer.failed = failed.len() as u64;
     let failed_records = failed.into_iter().map(|failed| FailedRecord {
@@ -171,8 +163,8 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         Some(from) => Some(RegionAccess::new(request).position(&stream, Start::parse(&from).map_err(bad_body)?).await?),
         None => None,
     };
-    let command = RegionCommand::ConfigureConsumer { stream, consumer: name, config, start };
-    RegionAccess::new(request).change(&command).await?;
+    let command = requests::ConfigureConsumer { stream, consumer: name, config, start };
+    RegionAccess::new(request).propose(command).await?;
     consumer(request).await
 }
 
@@ -181,8 +173,8 @@ async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError>
     let (stream, name) = changeable_consumer(request)?;
     let mut response = consumer(request).await?;
     retries::answer_ahead(request, &mut response).await;
-    let command = RegionCommand::DeleteConsumer { stream, consumer: name };
-    RegionAccess::new(request).change(&command).await?;
+    let command = requests::DeleteConsumer { stream, consumer: name };
+    RegionAccess::new(request).propose(command).await?;
     Ok(response)
 }
 
@@ -192,15 +184,15 @@ fn reader_id(reader: Option<&str>) -> Result<String, ApiError> {
 }
 
 async fn extend(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, body) = (request.view()?, RegionAccess::new(request), request.body::<ExtendBody>()?);
+    let (view, region, body) =
+        (request.view()?, RegionAccess::new(request).with_purpose("a longer time for records"), request.body::<ExtendBody>()?);
     if body.revisions.len() > MAX_EXTENDED {
         return Err(bad_body(format!("`revisions` has more than {MAX_EXTENDED} entries")));
     }
     let (stream, consumer) = changeable_consumer(request)?;
     let reader = format!("{}#{}", region.client.author(), reader_id(body.reader.as_deref())?).into();
-    region.require_feature("a longer time for records")?;
     let revisions = body.revisions.iter().copied().map(Revision).collect();
-    region.change_later(&LaterCommand::Extend { stream, consumer, reader, revisions }).await?;
+    region.propose(requests::Extend { stream, consumer, reader, revisions }).await?;
     request.respond(&view, &body)
 }
 

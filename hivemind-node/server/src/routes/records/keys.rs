@@ -6,15 +6,14 @@ use std::time::Duration;
 use axum::http::header;
 use axum::response::Response;
 use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
-use hivemind_client::later::{LaterAnswer, LaterQuery, PROTECTED};
-use hivemind_client::{ClientError, Consistency, Records};
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionCommand, RegionQuery, Revision, StreamName, Subject, SubjectFilter,
-};
+use hivemind_client::internal::{Query, requests};
+use hivemind_client::later::PROTECTED;
+use hivemind_client::{Consistency, Records};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter};
 use tokio::time::Instant;
 
 use super::queries::{KeysQuery, TableQuery};
-use super::{KEY_PATTERN, RegionAccess, Waiting, api_error, bad_path, entity_tag, record_json, record_stream};
+use super::{KEY_PATTERN, RegionAccess, Waiting, bad_path, entity_tag, record_json, record_stream};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
@@ -22,7 +21,7 @@ use crate::parameter::{
     ACCEPT_RECORD, AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT,
 };
 use crate::query::route_query;
-use crate::record_reads::{bytes_of, key_of};
+use crate::record_reads::bytes_of;
 use crate::request_context::{RequestContext, weight};
 use crate::response;
 
@@ -123,18 +122,13 @@ route_query! {
 
 async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request);
-    region.require_feature("a list of folders")?;
+    let region = RegionAccess::new(request).with_purpose("a list of folders");
     let stream = query.table.clone();
     let prefix = query.prefix.clone();
     let after = query.after.as_ref().map(ToString::to_string).unwrap_or_default();
-    match region.ask_later(&LaterQuery::Folder { stream, prefix, after, limit: query.limit as u32 }).await? {
-        LaterAnswer::Folder(folder) => {
-            let names = model::KeyNames { names: folder.names, next: folder.next };
-            request.respond(&view, &Permitted::new(names, region.left_out(&query.table, &query.prefix).await?))
-        }
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    let folder = region.read(requests::ListFolder { stream, prefix, after, limit: query.limit as u32 }).await?;
+    let names = model::KeyNames { names: folder.names, next: folder.next };
+    request.respond(&view, &Permitted::new(names, region.left_out(&query.table, &query.prefix).await?))
 }
 
 /// The keys of a table that have a prefix and match a filter.
@@ -145,9 +139,9 @@ struct SelectedKeys<'a> {
 }
 
 impl SelectedKeys<'_> {
-    fn page(&self, after: Option<Subject>, limit: usize) -> RegionQuery {
+    fn page(&self, after: Option<Subject>, limit: usize) -> Query {
         let limit = u32::try_from(limit).unwrap_or(u32::MAX);
-        RegionQuery::Newest { stream: self.table.clone(), filter: self.filter.clone(), prefix: self.prefix.to_owned(), after, limit }
+        Query::Newest { stream: self.table.clone(), filter: self.filter.clone(), prefix: self.prefix.to_owned(), after, limit }
     }
 
     /// A text with which all these keys start.
@@ -157,8 +151,10 @@ impl SelectedKeys<'_> {
 }
 
 /// A page of the table as it was at a revision.
-async fn keys_at(region: &RegionAccess<'_>, query: RegionQuery, revision: Revision) -> Result<Records, ApiError> {
-    let has_feature = region.require_feature("a list at a former revision");
+async fn keys_at(region: &RegionAccess<'_>, query: Query, revision: Revision) -> Result<Records, ApiError> {
+    let former = Query::At { revision, query: Box::new(query.clone()) };
+    let has_feature =
+        former.features().iter().try_for_each(|feature| region.request.require_feature(feature, "a list at a former revision"));
     // If nothing has changed, this needs neither the feature nor a voter.
     if has_feature.is_err() || region.consistency() == Consistency::Stale {
         let current = region.records(&query).await?;
@@ -167,28 +163,12 @@ async fn keys_at(region: &RegionAccess<'_>, query: RegionQuery, revision: Revisi
         }
     }
     has_feature?;
-    let key = key_of(&region.client, &query, Some(revision), region.consistency());
-    let page = region
-        .wait_for_page(region.consistency(), Box::pin(region.request.app.record_reads.share(key, || ask_at(region, query, revision))))
-        .await?;
+    let page = region.page(&former, region.consistency()).await?;
     if page.has_gap {
         let detail = format!("the table does not know its keys of revision {revision}; list them again without `revision`");
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     Ok(page)
-}
-
-async fn ask_at(region: &RegionAccess<'_>, mut query: RegionQuery, revision: Revision) -> Result<Records, ClientError> {
-    loop {
-        let at = LaterQuery::At { revision, query };
-        match hivemind_runtime::ask_later(&region.request.app.handle, &region.client, &at, region.consistency()).await? {
-            LaterAnswer::Answer(RegionAnswer::Continue { query: rest, .. }) => query = *rest,
-            LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) => {
-                return Ok(Records { records, through, has_gap, has_more, stale_since: None });
-            }
-            _ => return Err(ClientError::Unsupported),
-        }
-    }
 }
 
 route_query! {
@@ -319,7 +299,7 @@ async fn renew_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Resp
         let detail = "a renewal needs the parameter `ttl`, and the revision of the key in the header `If-Match`";
         return Err(ApiError::new(ApiErrorKind::Changed, detail));
     };
-    RegionAccess::new(request).change(&RegionCommand::Renew { stream: query.table.clone(), subject, revision, lifetime_ms }).await?;
+    RegionAccess::new(request).propose(requests::Renew { stream: query.table.clone(), subject, revision, lifetime_ms }).await?;
     request.respond(&view, &Written { revision: revision.0, count: 1 })
 }
 

@@ -16,25 +16,21 @@ mod waiting;
 
 use std::future::Future;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::http::HeaderValue;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
-use hivemind_client::later::{ANONYMOUS, LaterAnswer, LaterCommand, LaterQuery, LeftOut};
+use hivemind_client::internal::{Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, requests};
+use hivemind_client::later::{ANONYMOUS, LeftOut};
 use hivemind_client::{
     BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records, RegionClient, WatchCursor, Written,
     idempotency_key,
 };
-use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName, StreamStatus,
-    Subject, SubjectFilter,
-};
+use hivemind_core::regions::{NewRecord, ReadStart, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
@@ -46,17 +42,14 @@ use crate::request_context::RequestContext;
 /// Parts without spaces and control characters, of which none is a wildcard.
 const KEY_PATTERN: &str = r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)*$";
 
-/// How long [`RegionAccess::change_patiently`] repeats a command.
-const PATIENCE: Duration = Duration::from_secs(4);
-/// The time between its attempts.
-const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
-
 /// The region, for one request.
 pub(super) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
     /// Whether the client gets what this host knows if no voter answers.
     reads_copies: bool,
+    /// What the client wants, for the error about a missing feature.
+    purpose: &'static str,
 }
 
 impl<'a> RegionAccess<'a> {
@@ -66,7 +59,7 @@ impl<'a> RegionAccess<'a> {
             Some(credential) => clients.of_node.clone().with_credential(&credential.secret),
             None => clients.of_user.clone(),
         };
-        RegionAccess { request, client: client.with_retry(request.retry.clone()), reads_copies: false }
+        RegionAccess { request, client: client.with_retry(request.retry.clone()), reads_copies: false, purpose: "this request" }
     }
 
     /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
@@ -84,9 +77,9 @@ impl<'a> RegionAccess<'a> {
         RegionAccess { reads_copies: self.request.options.record_consistency != Some(Consistency::Latest), ..self }
     }
 
-    /// For a command that is not a step of the request.
-    fn without_retry(self) -> Self {
-        RegionAccess { client: self.client.with_retry(None), ..self }
+    /// Names what the client wants, such as "a purge".
+    fn with_purpose(self, purpose: &'static str) -> Self {
+        RegionAccess { purpose, ..self }
     }
 
     /// What the client may not read of the keys that start with `prefix`.
@@ -135,61 +128,32 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// Reads a page in its turn.
-    async fn page(&self, query: &RegionQuery, consistency: Consistency) -> Result<Records, ApiError> {
-        self.wait_for_page(consistency, Box::pin(self.request.app.record_reads.read(&self.client, query, consistency))).await
-    }
-
-    async fn wait_for_page(
-        &self,
-        consistency: Consistency,
-        read: BoxFuture<'_, Result<Records, ClientError>>,
-    ) -> Result<Records, ApiError> {
+    async fn page(&self, query: &Query, consistency: Consistency) -> Result<Records, ApiError> {
+        let read = Box::pin(self.request.app.record_reads.read(&self.client, query, consistency));
         let read = patience::wait_for(&self.request.app, self.unless_offline(consistency, read));
         // The number of connections limits the memory of request bodies.
         let page = if self.request.body.is_empty() { self.request.wait_aside(read).await } else { read.await };
         page.unwrap_or(Err(ClientError::Busy)).map_err(api_error)
     }
 
-    pub(super) async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ApiError> {
-        self.in_time(self.client.change(command), ClientError::OutcomeUnknown).await
+    /// Changes the region.
+    pub(super) async fn propose<R: Request + Into<Operation>>(&self, request: R) -> Result<R::Reply, ApiError> {
+        self.reply_to(self.client.propose(request), ClientError::OutcomeUnknown).await
     }
 
-    /// Refuses a request that needs the later commands and queries of regions, until the cluster has them.
-    fn require_feature(&self, what: &str) -> Result<(), ApiError> {
-        self.request.require_feature(RECORDS_2, what)
+    /// Asks the region, with the consistency that the client wants.
+    pub(super) async fn read<R: Request + Into<Query>>(&self, request: R) -> Result<R::Reply, ApiError> {
+        self.reply_to(self.client.read(request, self.consistency()), ClientError::Unavailable).await
     }
 
-    pub(super) async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
-        self.in_time(hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command), ClientError::OutcomeUnknown).await
+    async fn reply_to<T>(&self, request: Pending<'_, T>, late: ClientError) -> Result<T, ApiError> {
+        self.require_features(request.features())?;
+        self.in_time(request, late).await
     }
 
-    /// Refuses a request until the cluster has `records-3`, and the features that a region needs first.
-    fn require_records_3(&self, what: &str) -> Result<(), ApiError> {
-        [RECORDS_3, SESSIONS, RECORDS_2].into_iter().try_for_each(|feature| self.request.require_feature(feature, what))
-    }
-
-    /// Repeats a command after refusals that may pass. A region follows a feature a moment after the cluster, and its leader asks all voters
-    /// again after each change of the lost records.
-    async fn change_patiently(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
-        let until = Instant::now() + PATIENCE;
-        let may_pass = |error: &ClientError| *error == ClientError::Unsupported || error.is_about_lost_records();
-        let attempts = async {
-            loop {
-                match hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command).await {
-                    Err(error) if may_pass(&error) && Instant::now() < until => sleep(ATTEMPT_DELAY).await,
-                    result => return result,
-                }
-            }
-        };
-        self.in_time(attempts, ClientError::OutcomeUnknown).await
-    }
-
-    pub(super) async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
-        self.in_time(
-            hivemind_runtime::ask_later(&self.request.app.handle, &self.client, query, self.consistency()),
-            ClientError::Unavailable,
-        )
-        .await
+    /// The node would refuse the request too, but its error does not name the feature.
+    fn require_features(&self, features: &[&str]) -> Result<(), ApiError> {
+        features.iter().try_for_each(|feature| self.request.require_feature(feature, self.purpose))
     }
 
     /// The position of a reader that starts here.
@@ -201,19 +165,15 @@ impl<'a> RegionAccess<'a> {
         self.in_time(self.client.position_at(stream, time, self.consistency()), ClientError::Unavailable).await
     }
 
-    pub(super) async fn ask(&self, query: &RegionQuery) -> Result<RegionAnswer, ApiError> {
-        self.in_time(self.client.ask(query, self.consistency()), ClientError::Unavailable).await
-    }
-
     /// Refuses a client that may not write to a stream. The region checks that before it looks for a consumer.
     pub(super) async fn require_write(&self, stream: StreamName) -> Result<(), ApiError> {
-        match self.ask(&RegionQuery::ReaderSecret { consumer: stream.clone(), stream }).await {
+        match self.read(requests::ConsumerSecret { consumer: stream.clone(), stream }).await {
             Err(error) if error.kind != ApiErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
     }
 
-    pub(super) async fn records(&self, query: &RegionQuery) -> Result<Records, ApiError> {
+    pub(super) async fn records(&self, query: &Query) -> Result<Records, ApiError> {
         let read = |consistency| self.page(query, consistency);
         let mut first = read(self.consistency()).await;
         // The client has seen more than this copy has. It gets older data only without a quorum, and the response says so.
@@ -250,8 +210,7 @@ impl<'a> RegionAccess<'a> {
         let known = self.request.options.after_revision;
         let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
         loop {
-            let query =
-                RegionQuery::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
+            let query = Query::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
             let mut page = self.records(&query).await?;
             // A key with wildcards selects other keys.
             let found = page.records.pop().filter(|record| record.subject == *key);
@@ -280,10 +239,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     async fn streams(&self) -> Result<Vec<StreamStatus>, ApiError> {
-        match self.ask(&RegionQuery::Streams).await? {
-            RegionAnswer::Streams(streams) => Ok(streams),
-            _ => Err(api_error(ClientError::Unsupported)),
-        }
+        self.read(requests::Streams {}).await
     }
 
     /// Writes records: all of them or none. Returns the revision of the last one, or `None` if there was nothing to delete.
@@ -327,11 +283,9 @@ impl<'a> RegionAccess<'a> {
 
     /// Writes records, unless the region knows the id `batch`.
     pub(super) async fn write_as(&self, stream: &StreamName, records: Vec<NewRecord>, batch: Option<u128>) -> Result<Written, ApiError> {
-        let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(self.client.author()), batch };
-        match self.change(&command).await? {
-            RegionResult::Written { first, written } => Ok(Written { first, count: written }),
-            _ => Err(api_error(ClientError::Unsupported)),
-        }
+        let author = Arc::clone(self.client.author()).into();
+        let written = self.propose(requests::Write { stream: stream.clone(), records: records.into(), author, batch }).await?;
+        Ok(Written { first: written.first, count: written.count })
     }
 }
 
@@ -345,7 +299,7 @@ struct Selection {
 
 impl Selection {
     async fn read(&self, client: &RegionClient, from: ReadStart, wait: bool, consistency: Consistency) -> Result<Records, ClientError> {
-        client.records(&self.query(from, wait), consistency).await
+        client.page(&self.query(from, wait), consistency).await
     }
 
     fn cursor_after(&self, revision: Revision) -> WatchCursor {
@@ -356,9 +310,9 @@ impl Selection {
         RecordSelection::new(self.stream.clone(), self.filter.clone())
     }
 
-    fn query(&self, from: ReadStart, wait: bool) -> RegionQuery {
+    fn query(&self, from: ReadStart, wait: bool) -> Query {
         let limit = u32::try_from(self.limit).unwrap_or(u32::MAX);
-        RegionQuery::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
+        Query::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
     }
 }
 
@@ -378,16 +332,14 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
         return ApiError::lost_records(error.to_string());
     }
     let converted = ApiError::new(error.kind(), error.to_string());
-    match error {
-        ClientError::Refused(RegionError::Conflict { subject, found: Revision(0) }) => ApiError {
-            revision: Some(0),
-            subject: Some(subject.to_string()),
-            detail: format!("{subject} does not exist, so it does not have the expected revision"),
-            ..converted
-        },
-        ClientError::Refused(RegionError::Conflict { subject, found }) => {
-            ApiError { revision: Some(found.0), subject: Some(subject.to_string()), ..converted }
+    if let Some(Refusal::Conflict { subject, found }) = error.refusal() {
+        let mut conflict = ApiError { revision: Some(found.0), subject: Some(subject.to_string()), ..converted };
+        if found == Revision(0) {
+            conflict.detail = format!("{subject} does not exist, so it does not have the expected revision");
         }
+        return conflict;
+    }
+    match error {
         ClientError::StepFailed { key, .. } => ApiError { subject: Some(key), ..converted },
         ClientError::Unavailable | ClientError::Busy => converted.retry_after(1),
         _ => converted,

@@ -2,12 +2,11 @@
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, LogProtection};
-use hivemind_client::ClientError;
-use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
+use hivemind_client::internal::requests;
 use hivemind_core::wire::access::Right;
 
+use super::RegionAccess;
 use super::streams::{STREAM, stream_name};
-use super::{RegionAccess, api_error};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::request_context::RequestContext;
@@ -26,25 +25,21 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(set(request))),
 ];
 
-fn region_of(request: &RequestContext) -> Result<RegionAccess<'_>, ApiError> {
-    let region = RegionAccess::new(request);
-    region.require_records_3("the protection of a log")?;
-    Ok(region)
+fn region_of(request: &RequestContext) -> RegionAccess<'_> {
+    RegionAccess::new(request).with_purpose("the protection of a log")
 }
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    match region_of(request)?.ask_later(&LaterQuery::IsProtected(stream_name(request)?)).await? {
-        LaterAnswer::IsProtected(is_protected) => request.respond(&view, &LogProtection::new(is_protected)),
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    let is_protected = region_of(request).read(requests::IsProtected { stream: stream_name(request)? }).await?;
+    request.respond(&view, &LogProtection::new(is_protected))
 }
 
 async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let body: LogProtection = request.body()?;
-    let command = LaterCommand::ProtectLog { stream: stream_name(request)?, is_protected: body.protected };
-    region_of(request)?.change_patiently(&command).await.map_err(|error| match error.kind {
+    let command = requests::ProtectLog { stream: stream_name(request)?, is_protected: body.protected };
+    region_of(request).propose(command).await.map_err(|error| match error.kind {
         // The request is valid, but not for this stream.
         ApiErrorKind::BadRequest => ApiError { kind: ApiErrorKind::Conflict, ..error },
         _ => error,

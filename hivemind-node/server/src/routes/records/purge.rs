@@ -6,8 +6,8 @@ use std::time::Duration;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, PurgedKey};
 use hivemind_client::NodeSide as _;
-use hivemind_client::later::LaterCommand;
-use hivemind_core::regions::{RegionResult, Subject};
+use hivemind_client::internal::requests;
+use hivemind_core::regions::Subject;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_services::region_copies::describe_copy;
@@ -33,9 +33,8 @@ pub(crate) const ROUTES: &[Route] =
 
 async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request);
-    region.require_records_3("a purge")?;
-    let command = LaterCommand::Purge {
+    let region = RegionAccess::new(request).with_purpose("a purge");
+    let command = requests::Purge {
         stream: query.table.clone(),
         key: Subject::key(request.path_parameter(0)).map_err(bad_path)?,
         author: Arc::clone(region.client.author()),
@@ -44,9 +43,9 @@ async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response,
     let mut purged = PurgedKey::default();
     purged.more = true;
     while purged.more && Instant::now() < until {
-        match region.change_patiently(&command).await {
-            Ok(RegionResult::Written { written, .. }) => purged.count += u64::from(written),
-            Ok(_) => purged.more = false,
+        match region.propose(command.clone()).await {
+            Ok(Some(removed)) => purged.count += u64::from(removed.count),
+            Ok(None) => purged.more = false,
             // The error would say that nothing was changed. The next request gets it.
             Err(_) if purged.count > 0 => break,
             Err(error) => return Err(error),

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch, RetryEventsBody};
-use hivemind_client::later::{LaterAnswer, LaterQuery, QueueReport};
+use hivemind_client::internal::{Requests as _, requests};
+use hivemind_client::later::QueueReport;
 use hivemind_client::{ClientError, Consistency, idempotency_key};
 use hivemind_core::regions::{NewRecord, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
-use hivemind_core::wire::feature::SITES;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::{Disposal, EventQueue, SetAsideSelection, ask_later};
+use hivemind_runtime::{Disposal, EventQueue, SetAsideSelection};
 use tokio::time::timeout;
 
 use super::streams::{STREAM, SUBJECT, new_record, stream_name};
@@ -93,10 +93,7 @@ pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, m
     let client = node.region(RegionName::GLOBAL);
     let count = if member.node == view.node {
         EventQueue::of(node).flush().await
-    } else if view.cluster_state.has_feature(SITES)
-        && let Ok(Ok(LaterAnswer::Queues(reports))) =
-            timeout(REPORTS_TIMEOUT, ask_later(node, &client, &LaterQuery::Queues, Consistency::Stale)).await
-    {
+    } else if let Ok(Ok(reports)) = timeout(REPORTS_TIMEOUT, client.read(requests::Queues {}, Consistency::Stale)).await {
         reports.iter().find(|report| report.host == *name).map_or(0, event_count)
     } else {
         0
@@ -114,13 +111,11 @@ pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, m
 
 async fn queues(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    request.require_feature(SITES, "a queue")?;
     let node = &request.app.handle;
     let client = node.region(RegionName::GLOBAL);
     let consistency = if request.options.linearizable { Consistency::Latest } else { Consistency::Stale };
-    let answer =
-        RegionAccess::new(request).in_time(ask_later(node, &client, &LaterQuery::Queues, consistency), ClientError::Unavailable).await?;
-    let LaterAnswer::Queues(reports) = answer else { return Err(api_error(ClientError::Unsupported)) };
+    let region = RegionAccess::new(request).with_purpose("a queue");
+    let reports = region.reply_to(client.read(requests::Queues {}, consistency), ClientError::Unavailable).await?;
     let to_json =
         |report: &QueueReport| HostQueue::new(report.host.to_string(), report.length.waiting, report.length.set_aside, report.time.0);
     let listed = reports.iter().filter(|report| event_count(report) > 0 || is_of_known_host(report, &view));

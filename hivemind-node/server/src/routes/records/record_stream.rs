@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
 use hivemind_api::rfc3339;
+use hivemind_client::internal::{Query, Requests as _};
 use hivemind_client::{ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor};
 use hivemind_core::regions::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
@@ -132,12 +133,12 @@ impl Follower {
 
     /// Sends the query of the cursor. A client that is behind gets full pages, which take turns. Any other waits for a change.
     async fn read(&mut self, is_behind: bool) -> Result<Result<Records, ClientError>, Closed> {
-        let query = self.cursor.query(BATCH_SIZE as u32, !is_behind);
+        let query = Query::from(self.cursor.query(BATCH_SIZE as u32, !is_behind));
         let consistency = self.cursor.consistency();
         let read = || async {
             match is_behind {
                 true => Box::pin(self.reads.read(&self.client, &query, consistency)).await,
-                false => self.client.records(&query, consistency).await,
+                false => self.client.page(&query, consistency).await,
             }
         };
         self.writer.read_within_budget(read, |read| read.as_ref().map_or(0, memory_of)).await

@@ -10,8 +10,9 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery, RequestKey, Sender};
-use hivemind_client::{RegionResult, Retry, idempotency_key};
+use hivemind_client::internal::requests;
+use hivemind_client::later::{RequestKey, Sender};
+use hivemind_client::{Retry, idempotency_key};
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 
@@ -111,9 +112,9 @@ async fn call_once(route: &BoundRoute, request: &mut RequestContext, key: &Reque
         Err(error) if SAVED_PROBLEMS.contains(&error.kind) => SavedAnswer::of_problem(error),
         Err(_) => return answer,
     };
-    let save = LaterCommand::SaveAnswer { request: key.clone(), answer: codec::encode(&saved).into(), has_values: answer.is_ok() };
+    let save = requests::SaveAnswer { request: key.clone(), answer: codec::encode(&saved).into(), has_values: answer.is_ok() };
     // If saving fails, the answer is still true, and a repetition still has no effect.
-    if let Ok(RegionResult::Written { written: 0, .. }) = RegionAccess::new(request).without_retry().change_later(&save).await {
+    if RegionAccess::new(request).propose(save).await.is_ok_and(|saved| saved.count == 0) {
         // Another attempt has run at the same time.
         return first_answer(request, key).await.ok().flatten().unwrap_or(answer);
     }
@@ -121,8 +122,8 @@ async fn call_once(route: &BoundRoute, request: &mut RequestContext, key: &Reque
 }
 
 async fn first_answer(request: &RequestContext, key: &RequestKey) -> Result<Option<Result<Response, ApiError>>, ApiError> {
-    match RegionAccess::new(request).ask_later(&LaterQuery::SavedAnswer(key.clone())).await {
-        Ok(LaterAnswer::SavedAnswer(Some(bytes))) => Ok(SavedAnswer::decode(&bytes)),
+    match RegionAccess::new(request).read(requests::SavedAnswer { request: key.clone() }).await {
+        Ok(Some(bytes)) => Ok(SavedAnswer::decode(&bytes)),
         Err(error) if error.status().is_server_error() => Err(error),
         // The handler names the grant that is missing.
         _ => Ok(None),

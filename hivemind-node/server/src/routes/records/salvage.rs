@@ -4,14 +4,12 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{ApiErrorKind, GiveUpBody, Losses, SalvageBody, Salvaged, StreamLoss};
-use hivemind_client::ClientError;
-use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_core::regions::RegionResult;
+use hivemind_client::internal::requests;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 
+use super::RegionAccess;
 use super::streams::{STREAM, stream_name};
-use super::{RegionAccess, api_error};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
@@ -34,24 +32,20 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(give_up(request))),
 ];
 
-fn region_of(request: &RequestContext) -> Result<RegionAccess<'_>, ApiError> {
-    let region = RegionAccess::new(request);
-    region.require_records_3("a salvage")?;
-    Ok(region)
+fn region_of(request: &RequestContext) -> RegionAccess<'_> {
+    RegionAccess::new(request).with_purpose("a salvage")
 }
 
 async fn lost_streams(region: &RegionAccess<'_>) -> Result<Vec<StreamLoss>, ApiError> {
-    match region.ask_later(&LaterQuery::Losses).await? {
-        LaterAnswer::Losses(losses) => Ok(losses.into_iter().map(StreamLoss::from).collect()),
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    let losses = region.read(requests::Losses {}).await?;
+    Ok(losses.into_iter().map(StreamLoss::from).collect())
 }
 
 async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let mut losses = Losses::default();
     losses.cluster_id = view.cluster_state.cluster().to_string();
-    losses.streams = lost_streams(&region_of(request)?).await?;
+    losses.streams = lost_streams(&region_of(request)).await?;
     request.respond(&view, &losses)
 }
 
@@ -60,25 +54,23 @@ async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
     let body: SalvageBody = request.body()?;
     let entries = STANDARD.decode(body.entries).ok().and_then(|bytes| codec::decode::<_, MAX_DECODED_BYTES>(&bytes).ok());
     let entries = entries.ok_or_else(|| bad_body("`entries` does not have records of a backup; use `hivemind region salvage`"))?;
-    let command = LaterCommand::RestoreLost { stream: stream_name(request)?, entries };
-    match region_of(request)?.change_patiently(&command).await? {
-        RegionResult::Written { written, .. } => request.respond(&view, &Salvaged::new(written.into())),
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    let command = requests::RestoreLost { stream: stream_name(request)?, entries };
+    let restored = region_of(request).propose(command).await?;
+    request.respond(&view, &Salvaged::new(restored.count.into()))
 }
 
 async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let stream = stream_name(request)?;
     let body: GiveUpBody = request.body()?;
-    let region = region_of(request)?;
+    let region = region_of(request);
     let is_named = |loss: &StreamLoss| loss.stream == stream.as_str() && loss.revisions == body.revisions;
     let Some(loss) = lost_streams(&region).await?.into_iter().find(is_named) else {
         let name = &request.options.region;
         let detail = format!("these are not the lost revisions of {stream}; `hivemind region salvage {name}` lists the present ones");
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     };
-    region.change_patiently(&LaterCommand::GiveUpLost { stream, revisions: loss.revision_set() }).await?;
+    region.propose(requests::GiveUpLost { stream, revisions: loss.revision_set() }).await?;
     tracing::warn!(stream = loss.stream, revisions = %loss.revision_set(), "gave up lost records over HTTP");
     request.respond(&view, &Salvaged::new(loss.records))
 }

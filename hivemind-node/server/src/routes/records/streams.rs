@@ -4,11 +4,8 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written};
-use hivemind_client::ClientError;
-use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, ReadStart, RegionCommand, RegionError, Revision, StreamConfig, StreamName, StreamStatus, Subject,
-};
+use hivemind_client::internal::{Refusal, requests};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, ReadStart, Revision, StreamConfig, StreamName, StreamStatus, Subject};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 
@@ -111,7 +108,7 @@ async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
     let streams = RegionAccess::new(request).streams().await?;
     match streams.iter().find(|stream| stream.name == name) {
         Some(stream) => request.respond(&view, &stream_json(stream)),
-        None => Err(api_error(RegionError::NoSuchStream { stream: name }.into())),
+        None => Err(api_error(Refusal::NoSuchStream { stream: name }.into())),
     }
 }
 
@@ -153,8 +150,8 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
         max_records: max_records.or(default.max_records),
         max_bytes: max_bytes.or(default.max_bytes),
     };
-    let command = RegionCommand::ConfigureStream { stream: name, config, is_new: request.expected.is_some() };
-    RegionAccess::new(request).change(&command).await?;
+    let command = requests::ConfigureStream { stream: name, config, is_new: request.expected.is_some() };
+    RegionAccess::new(request).propose(command).await?;
     stream(request).await
 }
 
@@ -166,34 +163,28 @@ async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let mut response = stream(request).await?;
     retries::answer_ahead(request, &mut response).await;
-    RegionAccess::new(request).change(&RegionCommand::DeleteStream { stream: name }).await?;
+    RegionAccess::new(request).propose(requests::DeleteStream { stream: name }).await?;
     Ok(response)
 }
 
 async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region) = (request.view()?, RegionAccess::new(request));
-    region.require_feature("keeping versions")?;
-    match region.ask_later(&LaterQuery::Versions { stream: stream_name(request)? }).await? {
-        LaterAnswer::Versions(versions) => request.respond(&view, &KeptVersions::new(versions)),
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    let (view, region) = (request.view()?, RegionAccess::new(request).with_purpose("keeping versions"));
+    let versions = region.read(requests::Versions { stream: stream_name(request)? }).await?;
+    request.respond(&view, &KeptVersions::new(versions))
 }
 
 async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, step_ms, steps) = (request.view()?, RegionAccess::new(request), 10_000, 30);
-    region.require_feature("the rate of a stream")?;
+    let (view, region, step_ms, steps) = (request.view()?, RegionAccess::new(request).with_purpose("the rate of a stream"), 10_000, 30);
     let start_ms = request.app.handle.wall_time().0.saturating_sub(steps * step_ms);
     let times = (0..=steps).map(|step| Timestamp(start_ms + step * step_ms)).collect();
-    match region.ask_later(&LaterQuery::Written { stream: stream_name(request)?, times }).await? {
-        LaterAnswer::Written(counts) => request.respond(&view, &model::Histogram { start_ms, step_ms, counts, failures: Vec::new() }),
-        _ => Err(api_error(ClientError::Unsupported)),
-    }
+    let counts = region.read(requests::CountRecords { stream: stream_name(request)?, times }).await?;
+    request.respond(&view, &model::Histogram { start_ms, step_ms, counts, failures: Vec::new() })
 }
 
 async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, kept) = (request.view()?, RegionAccess::new(request), request.body::<KeptVersions>()?);
-    region.require_feature("keeping versions")?;
-    region.change_later(&LaterCommand::KeepVersions { stream: stream_name(request)?, versions: kept.versions }).await?;
+    let (view, region, kept) =
+        (request.view()?, RegionAccess::new(request).with_purpose("keeping versions"), request.body::<KeptVersions>()?);
+    region.propose(requests::KeepVersions { stream: stream_name(request)?, versions: kept.versions }).await?;
     request.respond(&view, &kept)
 }
 

@@ -6,7 +6,8 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::ClientError;
-use hivemind_core::regions::{NewRecord, Record, RegionCommand, RegionQuery, Revision, SubjectFilter};
+use hivemind_client::internal::{Query, requests};
+use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
 use super::{RegistryAccess, SERVICE, delete_entry, holder, name, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
@@ -128,8 +129,7 @@ impl RegistryAccess<'_> {
                 result => return result,
             };
             // The table may have dropped the changes since an old lease, so the wait begins at the present.
-            let query =
-                RegionQuery::Newest { stream: self.table.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
+            let query = Query::Newest { stream: self.table.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
             let now = self.region.records(&query).await?;
             let is_same = now.records.first().map(|lease| lease.revision.0) == refusal.revision;
             let continues = match is_same {
@@ -164,8 +164,8 @@ impl RegistryAccess<'_> {
     }
 
     async fn renew(&self, service: &EntryName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
-        let command = RegionCommand::Renew { stream: self.table.clone(), subject: service.lease_key(), revision: token, lifetime_ms };
-        match self.region.change(&command).await {
+        let command = requests::Renew { stream: self.table.clone(), subject: service.lease_key(), revision: token, lifetime_ms };
+        match self.region.propose(command).await {
             Err(error) if matches!(error.kind, ApiErrorKind::Changed | ApiErrorKind::NotFound) => {
                 let detail = format!("the lease {token} of the service {service} has ended; stop the work that needs it");
                 Err(ApiError { kind: ApiErrorKind::Changed, detail, ..error })

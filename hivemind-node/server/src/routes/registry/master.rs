@@ -6,7 +6,8 @@
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
-use hivemind_core::regions::{NewRecord, ReadStart, Record, RegionQuery, SubjectFilter};
+use hivemind_client::internal::Query;
+use hivemind_core::regions::{NewRecord, ReadStart, Record, SubjectFilter};
 use hivemind_core::wire::feature::RECORDS_3;
 
 use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
@@ -95,7 +96,7 @@ impl RegistryAccess<'_> {
     pub(super) async fn prepare_lease(&self, service: &EntryName) -> Result<(), ApiError> {
         let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
         // One of the two can be the lease.
-        let query = RegionQuery::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 2 };
+        let query = Query::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 2 };
         let found = or_unseen(none_without_table(self.region.records(&query).await))?;
         if found.is_some_and(|found| found.records.iter().any(|record| EntryPath::of(&record.subject).is_some())) {
             self.mark(service).await?;
@@ -113,7 +114,7 @@ impl RegistryAccess<'_> {
         }
         // A lease has left no mark if the service had no host then, or if a node of version 0.1.1 has granted it.
         let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
-        let query = RegionQuery::Records { stream: self.table.clone(), filter, from: ReadStart::Oldest, limit: 1, wait: false };
+        let query = Query::Records { stream: self.table.clone(), filter, from: ReadStart::Oldest, limit: 1, wait: false };
         Ok(none_without_table(self.region.records(&query).await)?.is_some_and(|history| !history.records.is_empty()))
     }
 

@@ -13,11 +13,10 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Written};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
+use hivemind_client::internal::{Query, requests};
 use hivemind_client::{ClientError, KeyPages, NodeSide as _, RecordSelection};
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, RegionCommand, RegionQuery, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
-};
+use hivemind_core::regions::{NewRecord, ReadStart, Record, Revision, StreamConfig, StreamName, Subject, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::feature::TIMING;
 use hivemind_runtime::registry::{is_gone, tie_to_ephemeral_host};
@@ -129,7 +128,7 @@ impl<'a> RegistryAccess<'a> {
         let mut pages = KeyPages::new(RecordSelection::new(self.table.clone(), filter.clone()));
         let mut bytes = 0;
         loop {
-            let page = match none_without_table(self.region.records(&pages.query(u32::MAX)).await)? {
+            let page = match none_without_table(self.region.records(&pages.query(u32::MAX).into()).await)? {
                 Some(page) => page,
                 None if self.wait_for_table(&waiting).await => continue,
                 None => return Ok(list),
@@ -163,7 +162,7 @@ impl<'a> RegistryAccess<'a> {
     /// Whether no record of a list has changed after a revision.
     async fn is_unchanged(&self, filter: &SubjectFilter, known: Revision) -> Result<bool, ApiError> {
         let (stream, filter, from) = (self.table.clone(), filter.clone(), ReadStart::After(known));
-        let changes = self.region.records(&RegionQuery::Records { stream, filter, from, limit: 1, wait: false }).await?;
+        let changes = self.region.records(&Query::Records { stream, filter, from, limit: 1, wait: false }).await?;
         Ok(changes.records.is_empty() && !changes.has_gap)
     }
 
@@ -182,17 +181,17 @@ impl<'a> RegistryAccess<'a> {
     }
 
     async fn create_table(&self) -> Result<(), ApiError> {
-        let command = RegionCommand::ConfigureStream { stream: self.table.clone(), config: StreamConfig::table(), is_new: true };
-        match self.region.change(&command).await {
+        let command = requests::ConfigureStream { stream: self.table.clone(), config: StreamConfig::table(), is_new: true };
+        match self.region.propose(command).await {
             // Another request was faster.
             Err(error) if error.kind == ApiErrorKind::Changed => Ok(()),
-            result => result.map(drop),
+            result => result,
         }
     }
 
     /// The record with this revision. `None` also if the region does not answer.
     async fn record_at(&self, revision: Revision) -> Option<Arc<Record>> {
-        let query = RegionQuery::Exact { stream: self.table.clone(), revisions: vec![revision] };
+        let query = Query::Exact { stream: self.table.clone(), revisions: vec![revision] };
         self.region.records(&query).await.ok()?.records.pop()
     }
 
@@ -262,7 +261,7 @@ impl<'a> RegistryAccess<'a> {
     /// The newest record of a key.
     async fn newest(&self, key: &Subject) -> Result<Option<Arc<Record>>, ApiError> {
         let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
-        let query = RegionQuery::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 1 };
+        let query = Query::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 1 };
         Ok(none_without_table(self.region.records(&query).await)?.and_then(|mut found| found.records.pop()))
     }
 
@@ -274,7 +273,7 @@ impl<'a> RegistryAccess<'a> {
             return Ok(None);
         }
         let (stream, subject, revision) = (self.table.clone(), record.subject.clone(), former.revision);
-        match self.region.change(&RegionCommand::Renew { stream, subject, revision, lifetime_ms }).await {
+        match self.region.propose(requests::Renew { stream, subject, revision, lifetime_ms }).await {
             Ok(_) => Ok(Some(revision)),
             // It has expired or changed meanwhile.
             Err(error) if error.kind == ApiErrorKind::Changed => Ok(None),

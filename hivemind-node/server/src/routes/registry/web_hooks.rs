@@ -6,9 +6,9 @@ use std::time::Duration;
 use axum::response::Response;
 use hivemind_api::model::{self, ApiErrorKind, Written};
 use hivemind_api::registry::{JsonObject, TABLE};
-use hivemind_client::ClientError;
+use hivemind_client::internal::{Refusal, requests};
 use hivemind_core::groups::AccessError;
-use hivemind_core::regions::{NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Subject};
+use hivemind_core::regions::{NewRecord, ReadStart, Revision, Subject};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
@@ -168,7 +168,7 @@ async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
     };
     let revision = registry.write(vec![record]).await?.ok_or_else(|| not_found(&key))?;
     // If this fails, a voter deletes the consumer later.
-    let _ = registry.region.change(&RegionCommand::DeleteConsumer { stream: registry.table.clone(), consumer: hook.consumer() }).await;
+    let _ = registry.region.propose(requests::DeleteConsumer { stream: registry.table.clone(), consumer: hook.consumer() }).await;
     Ok(response::json(&Written { revision: revision.0, count: 1 }))
 }
 
@@ -190,12 +190,11 @@ impl RegistryAccess<'_> {
 
     /// The secrets in the consumer of a hook. The region gives them only to a credential or host that may write.
     async fn secrets(&self, hook: &WebHook) -> Result<HookSecrets, ApiError> {
-        let query = RegionQuery::ReaderSecret { stream: self.table.clone(), consumer: hook.consumer() };
-        match none_without_table(self.region.ask(&query).await)? {
-            Some(RegionAnswer::ReaderSecret(secret)) => Ok(HookSecrets::of(secret.as_ref())),
-            Some(_) => Err(api_error(ClientError::Unsupported)),
-            None => Ok(HookSecrets::default()),
-        }
+        let query = requests::ConsumerSecret { stream: self.table.clone(), consumer: hook.consumer() };
+        Ok(match none_without_table(self.region.read(query).await)? {
+            Some(secret) => HookSecrets::of(secret.as_ref()),
+            None => HookSecrets::default(),
+        })
     }
 
     /// A stored hook as this client gets it. Only a client that may change the hook sees the query of its URL.
@@ -278,7 +277,7 @@ impl RegistryAccess<'_> {
         // The consumer must not get the secrets of a request that is refused.
         let found = former.map(|former| former.revision).unwrap_or_default();
         if expected.is_some_and(|expected| !found.matches(expected)) {
-            return Err(api_error(RegionError::Conflict { subject: hook.key(), found }.into()));
+            return Err(api_error(Refusal::Conflict { subject: hook.key(), found }.into()));
         }
         let former_secrets = match former {
             None => HookSecrets::default(),
@@ -291,10 +290,10 @@ impl RegistryAccess<'_> {
         }
         // An existing hook keeps its position.
         let start = former.is_none().then_some(ReadStart::Newest);
-        let command = RegionCommand::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };
-        if none_without_table(self.region.change(&command).await)?.is_none() {
+        let command = requests::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };
+        if none_without_table(self.region.propose(command.clone()).await)?.is_none() {
             self.create_table().await?;
-            self.region.change(&command).await?;
+            self.region.propose(command).await?;
         }
         Ok(())
     }

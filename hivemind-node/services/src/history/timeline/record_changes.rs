@@ -6,14 +6,15 @@ use std::time::Duration;
 use hivemind_api::key_escape::unescape;
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
-use hivemind_client::later::{ChangeQuery, Changes, LaterAnswer, LaterQuery, Moment, SESSIONS_TABLE};
+use hivemind_client::internal::{Query, Requests as _, requests};
+use hivemind_client::later::{ChangeQuery, Changes, Moment, SESSIONS_TABLE};
 use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::printable::Printable;
-use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, RegionQuery, Revision, StreamName, SubjectFilter};
+use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::SHELL_COMMAND;
-use hivemind_runtime::{NodeHandle, ask_later};
+use hivemind_runtime::NodeHandle;
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
@@ -72,19 +73,17 @@ impl RecordChanges {
             _ if !host.is_empty() || !service.is_empty() => &[REGISTRY, RUNS_STREAM],
             _ => &[],
         };
-        let query = LaterQuery::Changes(ChangeQuery {
+        let query = ChangeQuery {
             prefix: key.clone(),
             streams: streams.iter().map(|name| StreamName::new(name)).collect::<Result<_, _>>()?,
             after: self.seen.get(region).copied().unwrap_or_default(),
             since: Timestamp(*since_ms),
             before: moment_of(&self.selection.end(), region),
             limit,
-        });
-        let patience = if region == RegionName::GLOBAL { GLOBAL_TIMEOUT } else { TIMEOUT };
-        let answer = timeout(patience, ask_later(&self.node, &self.client(region), &query, Consistency::Stale)).await;
-        let LaterAnswer::Changes(Changes { records, rest, through }) = answer.map_err(|_| ClientError::Unavailable)?? else {
-            return Err(ClientError::Unsupported);
         };
+        let patience = if region == RegionName::GLOBAL { GLOBAL_TIMEOUT } else { TIMEOUT };
+        let answer = timeout(patience, self.client(region).read(requests::LastChanges { query }, Consistency::Stale)).await;
+        let Changes { records, rest, through } = answer.map_err(|_| ClientError::Unavailable)??;
         self.seen.entry(region.to_owned()).and_modify(|seen| *seen = through.max(*seen)).or_insert(through);
         Ok((records.iter().map(|(stream, record)| describe(region, stream, record)).collect(), rest.map(|rest| id_of(rest, region))))
     }
@@ -121,10 +120,7 @@ impl RecordChanges {
         let client = self.client(RegionName::GLOBAL);
         let change_of = async |name: &str| {
             let (stream, from) = (StreamName::new(name).ok()?, ReadStart::After(*self.seen.get(RegionName::GLOBAL)?));
-            client
-                .records(&RegionQuery::Records { stream, filter: SubjectFilter::all(), from, limit: 1, wait: true }, Consistency::Stale)
-                .await
-                .ok()
+            client.page(&Query::Records { stream, filter: SubjectFilter::all(), from, limit: 1, wait: true }, Consistency::Stale).await.ok()
         };
         tokio::select! {
             Some(_) = change_of(DEFAULT_TABLE) => {}

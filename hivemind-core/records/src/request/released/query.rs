@@ -1,17 +1,15 @@
-//! Questions about a region, and their answers.
+//! The queries of the first release, and their answers.
 
 use std::sync::Arc;
 
-use hivemind_types::wire::access::Right;
 use serde::{Deserialize, Serialize};
 
 use super::error::RegionError;
-use super::runs::{RunAnswer, RunQuery};
-use super::subject_limits::check_bytes;
 use crate::model::{
-    ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, Revision, StreamName, StreamStatus, Subject,
-    SubjectFilter,
+    ConsumerScan, ConsumerStatus, FailedRecord, ReadStart, ReaderSecret, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter,
 };
+use crate::request::Query;
+use crate::request::runs::{RunAnswer, RunQuery};
 
 /// A question about a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +70,7 @@ pub enum RegionQuery {
         /// The consumer.
         consumer: StreamName,
     },
-    /// The secret that the readers of a consumer need. Answered with [`RegionAnswer::ReaderSecret`]. Needs the right [`Right::Write`].
+    /// The secret that the readers of a consumer need. Answered with [`RegionAnswer::ReaderSecret`]. Needs the right `write`.
     ReaderSecret {
         /// The stream.
         stream: StreamName,
@@ -84,43 +82,12 @@ pub enum RegionQuery {
 }
 
 impl RegionQuery {
-    /// The stream on which the sender needs a right. `None`: the answer contains all streams that it can read.
-    pub(crate) fn needed_right(&self) -> Option<(StreamName, Right)> {
-        match self {
-            RegionQuery::Newest { stream, .. }
-            | RegionQuery::Records { stream, .. }
-            | RegionQuery::Exact { stream, .. }
-            | RegionQuery::ConsumerReady { stream, .. }
-            | RegionQuery::Consumers { stream }
-            | RegionQuery::FailedRecords { stream, .. } => Some((stream.clone(), Right::Read)),
-            RegionQuery::ReaderSecret { stream, .. } => Some((stream.clone(), Right::Write)),
-            RegionQuery::Runs(_) => Some((StreamName::new(RUNS_STREAM).expect("a valid name"), Right::Read)),
-            RegionQuery::Streams => None,
-        }
-    }
-
     /// Checks that a voter without the feature `records-3` can decode the query.
     ///
     /// # Errors
     /// [`RegionError::InvalidSubject`] names the feature.
     pub fn check_released_lengths(&self) -> Result<(), RegionError> {
-        match self {
-            RegionQuery::Newest { filter, after, .. } => {
-                check_bytes(filter.as_str())?;
-                check_bytes(after.as_ref().map_or("", Subject::as_str))
-            }
-            RegionQuery::Records { filter, .. } | RegionQuery::Runs(RunQuery::List { filter, .. }) => check_bytes(filter.as_str()),
-            _ => Ok(()),
-        }
-    }
-
-    /// The text with which the selected keys of a table start.
-    pub(crate) fn key_prefix(&self) -> &str {
-        match self {
-            RegionQuery::Newest { prefix, .. } if !prefix.is_empty() => prefix,
-            RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. } => filter.prefix('/'),
-            _ => "",
-        }
+        Query::from(self.clone()).check_released_lengths().map_err(RegionError::closest_to)
     }
 }
 

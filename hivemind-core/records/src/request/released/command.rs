@@ -1,12 +1,12 @@
-//! The commands that change a region, and their results.
+//! The commands of the first release, and their results.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::error::RegionError;
-use super::runs::RunCommand;
 use crate::model::{ConsumerConfig, Delivery, NewRecord, ReadStart, Revision, Settlement, StreamConfig, StreamName, Subject};
+use crate::request::runs::RunCommand;
 
 /// A change of a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,29 +87,6 @@ pub enum RegionCommand {
     BeginTerm,
     /// Changes the runs.
     Runs(RunCommand),
-}
-
-impl RegionCommand {
-    /// The revisions that the command mentions.
-    pub(crate) fn revisions_mut(&mut self) -> impl Iterator<Item = &mut Revision> {
-        let (mut records, mut settled, mut single) = (None, None, None);
-        match self {
-            RegionCommand::Write { records: written, .. } => records = Some(written),
-            RegionCommand::Fetch { settled: found, .. } => settled = Some(found),
-            RegionCommand::Renew { revision, .. } | RegionCommand::ConfigureConsumer { start: Some(ReadStart::After(revision)), .. } => {
-                single = Some(revision)
-            }
-            RegionCommand::ConfigureStream { .. }
-            | RegionCommand::DeleteStream { .. }
-            | RegionCommand::ConfigureConsumer { .. }
-            | RegionCommand::DeleteConsumer { .. }
-            | RegionCommand::Expire
-            | RegionCommand::BeginTerm
-            | RegionCommand::Runs(_) => {}
-        }
-        let expected = records.into_iter().flatten().filter_map(|record| record.expected.as_mut());
-        expected.chain(settled.into_iter().flatten().map(|(revision, _)| revision)).chain(single)
-    }
 }
 
 /// The result of a command.

@@ -1,4 +1,4 @@
-//! The codec of commands, and the commands and queries that were added after the first release.
+//! The commands and queries that were added after the first release, and their encoding.
 //!
 //! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get variants. A later
 //! request begins with a byte that is not the number of a variant. All need the feature
@@ -12,34 +12,29 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use smallvec::SmallVec;
 
 use super::command::{RegionCommand, RegionResult};
-use super::error::RegionError;
-use super::operation::{MAX_BATCH, Operation, Rules, Upkeep};
 use super::query::{RegionAnswer, RegionQuery};
-use crate::model::{MAX_COMMAND_BYTES, NewRecord, Record, Revision, RevisionSet, StreamName, Subject};
+use crate::model::{MAX_COMMAND_BYTES, Record, Revision, RevisionSet, StreamName, Subject};
+use crate::request::reply::MAX_REPLY_BYTES;
 
-pub use super::access::{ANONYMOUS, CredentialTie, MemberTie};
-pub use super::browse::{ChangeQuery, Changes, Folder, Moment};
-pub use super::entries::{Entries, EntryQuery};
-pub use super::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
-pub use super::queue::{QueueLength, QueueReport, QueuedBatch, QueuedEvent};
-pub use super::retry::{RequestKey, RequestStep, Sender};
-pub use super::session::{Session, SessionCommand};
-pub use super::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 pub use crate::model::{Attributes, Entry, PROTECTED, SESSIONS_TABLE, SessionId, SessionIdError};
+pub use crate::request::access::{ANONYMOUS, CredentialTie, MemberTie};
+pub use crate::request::browse::{ChangeQuery, Changes, Folder, Moment};
+pub use crate::request::entries::{Entries, EntryQuery};
+pub use crate::request::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
+pub use crate::request::queue::{QueueLength, QueueReport, QueuedBatch, QueuedEvent};
+pub use crate::request::reply_parts::Loss;
+pub use crate::request::retry::{RequestKey, RequestStep, Sender};
+pub use crate::request::session::{Session, SessionCommand};
+pub use crate::request::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 
-const MARKER: u8 = 200;
+pub(super) const MARKER: u8 = 200;
 const ROOM_MARKER: u8 = 201;
-const OUTCOME_MARKER: u8 = 202;
+pub(super) const OUTCOME_MARKER: u8 = 202;
 const REPEATED_MARKER: u8 = 203;
-/// The maximum size of an encoded request.
-const MAX_BYTES: usize = MAX_COMMAND_BYTES;
-/// The maximum size of an encoded result.
-const MAX_RESULT_BYTES: usize = 4 << 20;
 
-/// A change of a region. Decode its result with [`decode_result`]. Add variants at the end.
+/// A change of a region. Decode its result with [`decode_result`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum LaterCommand {
@@ -149,120 +144,6 @@ pub enum LaterCommand {
     RenewTies(Vec<(SessionId, MemberTie)>),
 }
 
-impl From<RegionCommand> for Operation {
-    fn from(command: RegionCommand) -> Self {
-        match command {
-            RegionCommand::ConfigureStream { stream, config, is_new } => Operation::ConfigureStream { stream, config, is_new },
-            RegionCommand::DeleteStream { stream } => Operation::DeleteStream { stream },
-            RegionCommand::Write { stream, records, author, batch } => {
-                Operation::Write { stream, records: records.into(), author: author.into(), batch }
-            }
-            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => Operation::Renew { stream, subject, revision, lifetime_ms },
-            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
-                Operation::ConfigureConsumer { stream, consumer, config, start }
-            }
-            RegionCommand::DeleteConsumer { stream, consumer } => Operation::DeleteConsumer { stream, consumer },
-            RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
-                Operation::Fetch { stream, consumer, reader, settled, max, with_records: false }
-            }
-            RegionCommand::Expire => Operation::Upkeep(Upkeep::Expire),
-            RegionCommand::BeginTerm => Operation::Upkeep(Upkeep::BeginTerm),
-            RegionCommand::Runs(command) => Operation::Runs(command),
-        }
-    }
-}
-
-/// `None`: the bytes are malformed, or of a newer version.
-pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
-    decode_part(bytes, false)
-}
-
-/// Explains why a leader has taken an encoded command for invalid, if the reason is a long subject.
-pub fn refusal_of_long_subject(command: &[u8]) -> Option<RegionError> {
-    decode_operation(command)?.check_released_lengths().err()
-}
-
-/// Like [`decode_operation`], but the records of a write borrow their bodies from the command.
-pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
-    borrow_write(command).or_else(|| borrow_step(command)).or_else(|| decode_operation(command))
-}
-
-/// Reads the fields of a [`RegionCommand::Write`] in their order.
-fn borrow_write(command: &Bytes) -> Option<Operation> {
-    const VARIANT: u8 = 2;
-    let rest = &mut command.strip_prefix(&[VARIANT])?;
-    let (stream, count) = codec::take::<(StreamName, usize), MAX_BYTES>(rest).ok()?;
-    // Within these limits, the other decoder accepts the same commands.
-    if count > MAX_BATCH || command.len() > MAX_BYTES / 2 {
-        return None;
-    }
-    let mut records = SmallVec::with_capacity(count);
-    for _ in 0..count {
-        let (subject, body, expected, lifetime_ms, is_deletion) = codec::take::<_, MAX_BYTES>(rest).ok()?;
-        records.push(NewRecord { subject, body: command.slice_ref(body), expected, lifetime_ms, is_deletion });
-    }
-    let (author, batch) = codec::take::<(&str, _), MAX_BYTES>(rest).ok()?;
-    rest.is_empty().then(|| Operation::Write { stream, records, author: author.into(), batch })
-}
-
-/// Like [`borrow_write`], for a write in a [`LaterCommand::Once`].
-fn borrow_step(command: &Bytes) -> Option<Operation> {
-    const VARIANT: u8 = 15;
-    let rest = &mut command.strip_prefix(&[MARKER, VARIANT]).filter(|_| command.len() <= MAX_BYTES / 2)?;
-    let (step, answer, write) = codec::take::<_, MAX_BYTES>(rest).ok()?;
-    let operation = Box::new(borrow_write(&command.slice_ref(write))?);
-    rest.is_empty().then_some(Operation::Once { step, answer, operation })
-}
-
-/// A step cannot contain further steps.
-fn decode_part(bytes: &[u8], is_step: bool) -> Option<Operation> {
-    if !bytes.starts_with(&[MARKER]) {
-        return codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok().map(Operation::from);
-    }
-    Some(match decode(bytes)? {
-        LaterCommand::Upgrade => Operation::Upkeep(Upkeep::Begin(Rules::Versions)),
-        LaterCommand::BeginSessions => Operation::Upkeep(Upkeep::Begin(Rules::Sessions)),
-        LaterCommand::BeginPacing => Operation::Upkeep(Upkeep::Begin(Rules::Paced)),
-        LaterCommand::TrimHistory { bytes } => Operation::Upkeep(Upkeep::TrimHistory { bytes }),
-        LaterCommand::RenewTies(ties) => Operation::Upkeep(Upkeep::RenewTies(ties)),
-        LaterCommand::MarkLost(streams) => Operation::Upkeep(Upkeep::MarkLost(streams)),
-        LaterCommand::KeepVersions { stream, versions } => Operation::KeepVersions { stream, versions },
-        LaterCommand::Extend { stream, consumer, reader, revisions } => Operation::Extend { stream, consumer, reader, revisions },
-        LaterCommand::WithRecords(RegionCommand::Fetch { stream, consumer, reader, settled, max }) => {
-            Operation::Fetch { stream, consumer, reader, settled, max, with_records: true }
-        }
-        LaterCommand::WithRecords(_) => return None,
-        LaterCommand::Session(command, author) => Operation::Session { command, author, owner: None },
-        LaterCommand::OwnedSession(command, author, owner) => Operation::Session { command, author, owner: Some(owner) },
-        LaterCommand::ProtectLog { stream, is_protected } => Operation::ProtectLog { stream, is_protected },
-        LaterCommand::Once { .. } if is_step => return None,
-        LaterCommand::Once { step, answer, command } => Operation::Once { step, answer, operation: Box::new(decode_part(&command, true)?) },
-        LaterCommand::SaveAnswer { request, answer, has_values } => Operation::SaveAnswer { request, answer, has_values },
-        LaterCommand::Transact(transaction, author) => Operation::Transact(transaction, author),
-        LaterCommand::WriteQueued(batch) => Operation::WriteQueued(Box::new(batch)),
-        LaterCommand::ReportQueue { host, length } => Operation::ReportQueue { host, length },
-        LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
-        LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },
-        LaterCommand::GiveUpLost { stream, revisions } => Operation::GiveUpLost { stream, revisions },
-    })
-}
-
-/// Changes each revision that an encoded command expects. `None`: it stays as it is.
-pub(crate) fn change_revisions(bytes: &[u8], change: impl FnMut(&mut Revision)) -> Option<Vec<u8>> {
-    let Some(mut command) = decode::<LaterCommand>(bytes) else {
-        let mut command = codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok()?;
-        command.revisions_mut().for_each(change);
-        return Some(codec::encode(&command));
-    };
-    match &mut command {
-        LaterCommand::Transact(transaction, _) => transaction.revisions_mut().for_each(change),
-        LaterCommand::Once { command, .. } => *command = change_revisions(command, change)?.into(),
-        LaterCommand::WithRecords(fetch) => fetch.revisions_mut().for_each(change),
-        _ => return None,
-    }
-    Some(encode(&command))
-}
-
 /// The result of [`LaterCommand::WithRecords`], unless it was refused.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ResultWithRecords {
@@ -272,7 +153,7 @@ pub(crate) struct ResultWithRecords {
     pub(crate) records: Vec<Arc<Record>>,
 }
 
-/// A question about a region. It never waits. Add variants at the end.
+/// A question about a region. It never waits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum LaterQuery {
@@ -363,18 +244,6 @@ pub enum LaterAnswer {
     OwnSessions(Vec<SessionId>),
 }
 
-/// The records of a stream that no voter can read.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Loss {
-    /// The stream that has lost them.
-    pub stream: StreamName,
-    /// Each record has one of these revisions. The others belong to other streams, or to removed records.
-    pub revisions: RevisionSet,
-    /// The number of records that the answering voter misses.
-    pub records: u64,
-}
-
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
 pub fn encode(request: &impl Serialize) -> Vec<u8> {
     codec::encode_exact(&(MARKER, request))
@@ -401,18 +270,14 @@ pub fn first_result(result: &[u8]) -> Option<&[u8]> {
 /// Decodes the result of any command, and the records that come with it. `None`: it is malformed.
 pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
     match bytes.strip_prefix(&[MARKER]) {
-        Some(bytes) => codec::decode::<ResultWithRecords, MAX_RESULT_BYTES>(bytes).ok().map(|found| (found.result, found.records)),
-        None => codec::decode::<RegionResult, MAX_RESULT_BYTES>(bytes).ok().map(|result| (result, Vec::new())),
+        Some(bytes) => codec::decode::<ResultWithRecords, MAX_REPLY_BYTES>(bytes).ok().map(|found| (found.result, found.records)),
+        None => codec::decode::<RegionResult, MAX_REPLY_BYTES>(bytes).ok().map(|result| (result, Vec::new())),
     }
-}
-
-pub(crate) fn encode_outcome(table: &StreamName, outcome: &Outcome) -> Vec<u8> {
-    codec::encode(&(OUTCOME_MARKER, table, outcome))
 }
 
 /// Decodes the result of a transaction, with its table. `None` if it was refused: [`decode_result`] says why.
 pub fn decode_outcome(bytes: &[u8]) -> Option<(StreamName, Outcome)> {
-    codec::decode::<_, MAX_RESULT_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
+    codec::decode::<_, MAX_REPLY_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
 }
 
 /// Tells the leader how much [room](crate::store::Files::room) a voter has.
@@ -422,11 +287,11 @@ pub fn encode_room(bytes: i64) -> Vec<u8> {
 
 /// The reverse of [`encode_room`].
 pub fn decode_room(query: &[u8]) -> Option<i64> {
-    codec::decode::<i64, MAX_BYTES>(query.strip_prefix(&[ROOM_MARKER])?).ok()
+    codec::decode::<i64, MAX_COMMAND_BYTES>(query.strip_prefix(&[ROOM_MARKER])?).ok()
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    codec::decode::<T, MAX_BYTES>(bytes.strip_prefix(&[MARKER])?).ok()
+    codec::decode::<T, MAX_COMMAND_BYTES>(bytes.strip_prefix(&[MARKER])?).ok()
 }
 
 #[cfg(test)]

@@ -1,0 +1,35 @@
+//! The features that requests need, and the rules that a region has with them.
+
+use hivemind_types::wire::feature::{self, RECORDS_2, RECORDS_3, SITES};
+
+// A region takes up these features in order, so each list includes the one before it.
+pub(super) const NONE: &[&str] = &[];
+pub(super) const VERSIONS: &[&str] = &[RECORDS_2];
+pub(super) const SESSIONS: &[&str] = &[feature::SESSIONS, RECORDS_2];
+pub(super) const PACED: &[&str] = &[RECORDS_3, feature::SESSIONS, RECORDS_2];
+pub(super) const QUEUES: &[&str] = &[SITES, RECORDS_3, feature::SESSIONS, RECORDS_2];
+
+/// The rules of a region, in the order in which features have added them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rules {
+    /// Without any feature.
+    First,
+    /// The feature `records-2`.
+    Versions,
+    /// The feature `sessions`.
+    Sessions,
+    /// The feature `records-3`.
+    Paced,
+}
+
+impl Rules {
+    /// The rules that a feature adds. `None` if it only adds requests.
+    pub(crate) fn of(feature: &str) -> Option<Rules> {
+        match feature {
+            RECORDS_2 => Some(Rules::Versions),
+            feature::SESSIONS => Some(Rules::Sessions),
+            RECORDS_3 => Some(Rules::Paced),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! The declarations of all changes of a region.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::grants::Right;
+use smallvec::SmallVec;
+use smol_str::SmolStr;
+
+use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
+use super::access::{CredentialTie, MemberTie};
+use super::declaration::NeededRight::{Leader, On, OwnRules};
+use super::declaration::requests;
+use super::features::{NONE, PACED, QUEUES, Rules, SESSIONS, VERSIONS};
+use super::queue::{QueueLength, QueuedBatch};
+use super::reply::Reply;
+use super::reply_parts::{Fetched, Written};
+use super::retry::{RequestKey, RequestStep};
+use super::runs::RunCommand;
+use super::session::SessionCommand;
+use super::transaction::{Outcome, Transaction};
+use crate::model::{
+    ConsumerConfig, Entry, NewRecord, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName,
+    Subject,
+};
+
+/// What happens if an operation is sent again, for a request with an `Idempotency-Key`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OperationRetry {
+    /// The region keeps a receipt, and a repetition gets the first reply.
+    AtMostOnce,
+    /// The same. The node also repeats it for a moment after a refusal about lost records, because the leader asks all voters again
+    /// after each change of these.
+    WhileLossesChange,
+    /// A repetition has its effect again, because the sender counts a lifetime from its last request.
+    Again,
+    /// A repetition changes nothing, so it needs no receipt.
+    Idempotent,
+}
+
+requests! {
+    /// A change of a region.
+    enum Operation, retry: OperationRetry;
+
+    /// Creates a stream, or changes its limits. With `is_new`, the stream must not exist.
+    ConfigureStream { stream: StreamName, config: StreamConfig, is_new: bool } -> () {
+        wire: released,
+        features: NONE,
+        // The senders of runs must not remove the records about them.
+        right: On(stream, if stream.as_str() == RUNS_STREAM { Right::Admin } else { Right::Write }),
+        retry: AtMostOnce,
+    }
+
+    /// Sets the number of former versions of each key that a table keeps beyond its limits.
+    KeepVersions { stream: StreamName, versions: u32 } -> () {
+        wire: released, features: VERSIONS, right: On(stream, Right::Write), retry: AtMostOnce
+    }
+
+    /// Closes a log to all but the credentials that name it, or opens it again.
+    ProtectLog { stream: StreamName, is_protected: bool } -> () {
+        wire: released, features: PACED, right: On(stream, Right::Admin), retry: AtMostOnce
+    }
+
+    /// Deletes a stream with its records and consumers.
+    DeleteStream { stream: StreamName } -> () {
+        wire: released, features: NONE, right: On(stream, Right::Admin), retry: AtMostOnce
+    }
+
+    /// Writes records: all of them or none. If the region knows the id `batch`, it only repeats its reply.
+    Write { stream: StreamName, records: SmallVec<[NewRecord; 1]>, author: SmolStr, batch: Option<u128> } -> Written {
+        wire: released, features: NONE, right: On(stream, Right::Write), retry: AtMostOnce
+    }
+
+    /// Gives a key a new lifetime, if it still has this revision.
+    Renew { stream: StreamName, subject: Subject, revision: Revision, lifetime_ms: u64 } -> () {
+        wire: released, features: NONE, right: On(stream, Right::Write), retry: Again
+    }
+
+    /// Runs a transaction that writes.
+    Transact { transaction: Transaction, author: Arc<str> } -> Outcome {
+        wire: released, features: SESSIONS, right: OwnRules, retry: AtMostOnce
+    }
+
+    /// Deletes a key, and removes some of its former values. The reply counts these, and is `None` if none was left.
+    Purge { stream: StreamName, key: Subject, author: Arc<str> } -> Option<Written> {
+        wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
+    }
+
+    /// Creates, renews or ends sessions. A new one belongs to `owner`.
+    Session { command: SessionCommand, author: Arc<str>, owner: Option<CredentialTie> } -> () {
+        wire: released,
+        features: if owner.is_some() { PACED } else { SESSIONS },
+        right: OwnRules,
+        retry: if matches!(command, SessionCommand::Renew(_)) { Again } else { AtMostOnce },
+    }
+
+    /// Applies another operation, unless this step has a receipt. It saves `answer` unless that operation is refused.
+    Once { step: RequestStep, answer: Option<Bytes>, operation: Box<Operation> } -> Reply {
+        wire: released, features: PACED, right: OwnRules, retry: Idempotent
+    }
+
+    /// Saves the answer to an HTTP request. The reply counts 0 if it has one already. A purge erases an answer that `has_values`.
+    SaveAnswer { request: RequestKey, answer: Bytes, has_values: bool } -> Written {
+        wire: released, features: PACED, right: OwnRules, retry: Idempotent
+    }
+
+    /// Creates a consumer, or changes its settings. Without `start`, it keeps its position, or starts with the oldest record.
+    ConfigureConsumer { stream: StreamName, consumer: StreamName, config: ConsumerConfig, start: Option<ReadStart> } -> () {
+        wire: released, features: NONE, right: On(stream, Right::Write), retry: AtMostOnce
+    }
+
+    /// Deletes a consumer.
+    DeleteConsumer { stream: StreamName, consumer: StreamName } -> () {
+        wire: released, features: NONE, right: On(stream, Right::Write), retry: AtMostOnce
+    }
+
+    /// Settles records of a reader, and gives it up to `max` new ones. `with_records` asks for their content too.
+    Fetch {
+        stream: StreamName,
+        consumer: StreamName,
+        reader: Arc<str>,
+        settled: Vec<(Revision, Settlement)>,
+        max: u16,
+        with_records: bool,
+    } -> Fetched {
+        wire: released, features: if *with_records { VERSIONS } else { NONE }, right: On(stream, Right::Write), retry: AtMostOnce
+    }
+
+    /// Starts the timeout of records again on which a reader still works.
+    Extend { stream: StreamName, consumer: StreamName, reader: Arc<str>, revisions: Vec<Revision> } -> () {
+        wire: released, features: VERSIONS, right: On(stream, Right::Write), retry: Again
+    }
+
+    /// Changes the runs. If it sends one, the revision in the reply is its id.
+    Runs { command: RunCommand } -> Option<Written> {
+        wire: released, features: NONE, right: OwnRules, retry: AtMostOnce
+    }
+
+    /// Takes lost records from a backup, and ignores others. The reply counts them.
+    RestoreLost { stream: StreamName, entries: Vec<Entry> } -> Written {
+        wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
+    }
+
+    /// Continues without the lost records of a stream, if they still have these revisions.
+    GiveUpLost { stream: StreamName, revisions: RevisionSet } -> () {
+        wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
+    }
+
+    /// Appends the new events of a host's queue. The reply counts the consecutive events that the region has from the first one on.
+    WriteQueued { batch: Box<QueuedBatch> } -> Written {
+        wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
+    }
+
+    /// Notes the length of a host's queue.
+    ReportQueue { host: NodeName, length: QueueLength } -> () {
+        wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
+    }
+
+    /// The region uses these rules and their format from now on.
+    BeginRules { rules: Rules } -> () {
+        wire: released, features: VERSIONS, right: Leader, retry: Idempotent
+    }
+
+    /// Excludes the time since the last operation from all lifetimes and timeouts.
+    BeginTerm {} -> () {
+        wire: released, features: NONE, right: Leader, retry: AtMostOnce
+    }
+
+    /// Removes what has reached its age or lifetime, and delivers again what was not settled in time.
+    Expire {} -> () {
+        wire: released, features: NONE, right: Leader, retry: AtMostOnce
+    }
+
+    /// Removes so many bytes of the oldest former versions of keys.
+    TrimHistory { bytes: u64 } -> () {
+        wire: released, features: VERSIONS, right: Leader, retry: AtMostOnce
+    }
+
+    /// Sets the revisions of these streams that no voter can read. It destroys nothing.
+    MarkLost { streams: Vec<(StreamName, RevisionSet)> } -> () {
+        wire: released, features: PACED, right: Leader, retry: Idempotent
+    }
+
+    /// Replaces the ties of sessions that the cluster has released, and that their site has kept.
+    RenewTies { ties: Vec<(SessionId, MemberTie)> } -> () {
+        wire: released, features: SESSIONS, right: Leader, retry: Idempotent
+    }
+}
+
+impl Operation {
+    /// A form with the same effect that needs no feature, if there is one.
+    pub fn without_features(&self) -> Option<Operation> {
+        let mut simpler = self.clone();
+        let Operation::Fetch { with_records, .. } = &mut simpler else { return None };
+        *with_records = false;
+        Some(simpler)
+    }
+
+    /// Whether it only starts a lifetime or a timeout again.
+    pub(crate) fn is_renewal(&self) -> bool {
+        self.retry() == Again
+    }
+
+    /// Changes each revision that the operation expects. A recovery gives records new revisions.
+    pub(crate) fn change_revisions(&mut self, mut change: impl FnMut(&mut Revision)) {
+        match self {
+            Operation::Write { records, .. } => records.iter_mut().filter_map(|record| record.expected.as_mut()).for_each(change),
+            Operation::Fetch { settled, .. } => settled.iter_mut().map(|(revision, _)| revision).for_each(change),
+            Operation::Renew { revision, .. } | Operation::ConfigureConsumer { start: Some(ReadStart::After(revision)), .. } => {
+                change(revision)
+            }
+            Operation::Transact { transaction, .. } => transaction.revisions_mut().for_each(change),
+            Operation::Once { operation, .. } => operation.change_revisions(change),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! The declarations of all questions about a region.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES};
+use hivemind_types::wire::grants::Right;
+use hivemind_types::wire::run::RunId;
+
+use self::QueryRetry::{Never, WithQuorum};
+use super::browse::{ChangeQuery, Changes, Folder};
+use super::declaration::NeededRight::{On, OwnRules};
+use super::declaration::requests;
+use super::entries::{Entries, EntryQuery};
+use super::features::{NONE, PACED, SESSIONS, VERSIONS};
+use super::queue::QueueReport;
+use super::reply_parts::{Loss, Page, Readiness};
+use super::retry::RequestKey;
+use super::runs::RunChanges;
+use super::transaction::{Outcome, Transaction};
+use crate::model::{
+    ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, Revision, RunSummary, SessionId, StreamName,
+    StreamStatus, Subject, SubjectFilter,
+};
+
+static RUNS: StreamName = StreamName::built_in(RUNS_STREAM);
+
+/// Whether a node asks again if one voter has refused a query from its own copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum QueryRetry {
+    /// It asks with a quorum, because that voter may not know yet what was created just now.
+    WithQuorum,
+    /// The caller gets the refusal.
+    Never,
+}
+
+requests! {
+    /// A question about a region.
+    enum Query, retry: QueryRetry;
+
+    /// The newest record of each selected subject that starts with `prefix`, in the order of the subjects.
+    Newest { stream: StreamName, filter: SubjectFilter, prefix: String, after: Option<Subject>, limit: u32 } -> Page {
+        wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// Asks [`Query::Newest`] about a table as it was. If the history is too short, the page has a gap and no records.
+    At { revision: Revision, query: Box<Query> } -> Page {
+        wire: released, features: VERSIONS, right: OwnRules, retry: Never
+    }
+
+    /// Records in the order of their revisions. It can `wait` for one, and from [`ReadStart::Newest`] also for the stream.
+    Records { stream: StreamName, filter: SubjectFilter, from: ReadStart, limit: u32, wait: bool } -> Page {
+        wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// The records with these revisions, as far as they exist and fit.
+    Exact { stream: StreamName, revisions: Vec<Revision> } -> Page {
+        wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// Keys with their attributes.
+    ListEntries { query: EntryQuery } -> Entries {
+        wire: released, features: SESSIONS, right: On(&query.table, Right::Read), retry: Never
+    }
+
+    /// Up to 1,000 keys and folders that start with `prefix`.
+    ListFolder { stream: StreamName, prefix: String, after: String, limit: u32 } -> Folder {
+        wire: released, features: VERSIONS, right: On(stream, Right::Read), retry: Never
+    }
+
+    /// Runs a transaction that only reads.
+    ReadTransaction { transaction: Transaction } -> Outcome {
+        wire: released, features: SESSIONS, right: OwnRules, retry: Never
+    }
+
+    /// The last changes in all tables that the sender may read.
+    LastChanges { query: ChangeQuery } -> Changes {
+        wire: released, features: VERSIONS, right: OwnRules, retry: Never
+    }
+
+    /// All streams that the sender may read, in the order of their names.
+    Streams {} -> Vec<StreamStatus> {
+        wire: released, features: NONE, right: OwnRules, retry: WithQuorum
+    }
+
+    /// The number of former versions of each key that a table keeps.
+    Versions { stream: StreamName } -> u32 {
+        wire: released, features: VERSIONS, right: On(stream, Right::Read), retry: Never
+    }
+
+    /// Whether a log is protected.
+    IsProtected { stream: StreamName } -> bool {
+        wire: released, features: PACED, right: On(stream, Right::Read), retry: Never
+    }
+
+    /// How many records a stream got between each two of these times.
+    CountRecords { stream: StreamName, times: Vec<Timestamp> } -> Vec<u64> {
+        wire: released, features: VERSIONS, right: On(stream, Right::Read), retry: Never
+    }
+
+    /// The revision that divides the records by their arrival before or after a time. 0 if none arrived before it.
+    RevisionBefore { stream: StreamName, time: Timestamp } -> Revision {
+        wire: released, features: &[SITES, RECORDS_2], right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// The consumers of a stream, in the order of their names.
+    Consumers { stream: StreamName } -> Vec<ConsumerStatus> {
+        wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// Waits until a consumer has records for a reader. `scan` is from the last reply.
+    ConsumerReady { stream: StreamName, consumer: StreamName, scan: ConsumerScan } -> Readiness {
+        wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// The last records that a consumer could not process, the oldest first.
+    FailedRecords { stream: StreamName, consumer: StreamName } -> Vec<FailedRecord> {
+        wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// The secret that the readers of a consumer need.
+    ConsumerSecret { stream: StreamName, consumer: StreamName } -> Option<ReaderSecret> {
+        wire: released, features: NONE, right: On(stream, Right::Write), retry: WithQuorum
+    }
+
+    /// Some runs before one, the newest first, whose command matches the filter.
+    ListRuns { before: Option<RunId>, filter: SubjectFilter, limit: u32 } -> Vec<RunSummary> {
+        wire: released, features: NONE, right: On(&RUNS, Right::Read), retry: WithQuorum
+    }
+
+    /// The changes of a run after an earlier reply. It can `wait` for one.
+    FollowRun { id: RunId, after: u64, wait: bool } -> Box<RunChanges> {
+        wire: released, features: NONE, right: On(&RUNS, Right::Read), retry: WithQuorum
+    }
+
+    /// The records that no voter can read, in the streams that the sender may read.
+    Losses {} -> Vec<Loss> {
+        wire: released, features: PACED, right: OwnRules, retry: Never
+    }
+
+    /// The saved answer to an HTTP request.
+    SavedAnswer { request: RequestKey } -> Option<Bytes> {
+        wire: released, features: PACED, right: OwnRules, retry: Never
+    }
+
+    /// The newest event of a subject that begins with the name of the asking host.
+    OwnEvent { subject: Subject } -> Option<Arc<Record>> {
+        wire: released, features: &[RECORDS_3, RECORDS_2], right: OwnRules, retry: Never
+    }
+
+    /// Up to 1,000 sessions that are tied to the asking host.
+    OwnSessions {} -> Vec<SessionId> {
+        // A host asks only regions whose voters all have a site, so they know it even before the feature `sites`.
+        wire: released, features: VERSIONS, right: OwnRules, retry: Never
+    }
+
+    /// What hosts have reported about their queues.
+    Queues {} -> Vec<QueueReport> {
+        wire: released, features: &[SITES, RECORDS_2], right: OwnRules, retry: Never
+    }
+}
+
+impl Query {
+    /// The query that follows this one, if its reply was [`Reply::Continue`](super::Reply::Continue) with `rest`.
+    #[must_use]
+    pub fn continued_by(&self, rest: Box<Query>) -> Query {
+        match self {
+            Query::At { revision, .. } => Query::At { revision: *revision, query: rest },
+            _ => *rest,
+        }
+    }
+
+    /// The text with which the selected keys of a table start.
+    pub(crate) fn key_prefix(&self) -> &str {
+        match self {
+            Query::Newest { prefix, .. } if !prefix.is_empty() => prefix,
+            Query::Newest { filter, .. } | Query::Records { filter, .. } => filter.prefix('/'),
+            Query::ListEntries { query } => &query.text,
+            _ => "",
+        }
+    }
+}

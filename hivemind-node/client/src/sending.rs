@@ -1,0 +1,198 @@
+//! The one path of all requests to a region: from a declared request over a [`Link`] to its typed reply.
+//!
+//! The functions that do the work are not generic, and return boxed futures. So a caller neither compiles their code again, nor holds
+//! their state.
+
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Request};
+use hivemind_records::{EVENTS, Revision, StreamConfig};
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::region::RegionName;
+
+use crate::error::Refused as _;
+use crate::{Access, ApiNode, BoxFuture, ClientError, Consistency, Records, RegionClient};
+
+/// A reply, and its age.
+#[derive(Debug)]
+pub struct DatedReply {
+    /// What the region or a copy has replied.
+    pub reply: Reply,
+    /// See [`Records::stale_since`].
+    pub stale_since: Option<Timestamp>,
+}
+
+impl From<Reply> for DatedReply {
+    fn from(reply: Reply) -> Self {
+        DatedReply { reply, stale_since: None }
+    }
+}
+
+/// Carries requests to a region: over HTTP, or through a node in this process. A refusal is an error.
+pub trait Link: Sync {
+    /// Proposes an operation. If `is_patient`, a node repeats it for some time while its outcome is unknown, and applies it at most once.
+    fn send_operation<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        operation: &'a Operation,
+        is_patient: bool,
+    ) -> BoxFuture<'a, Result<Reply, ClientError>>;
+
+    /// Asks a question. The reply can be [`Reply::Continue`].
+    fn send_query<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a Query,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<DatedReply, ClientError>>;
+}
+
+/// Checks that the cluster has the features of a request. An older voter would take it for a violation of the protocol.
+///
+/// # Errors
+/// [`ClientError::Unsupported`] if one is missing, and [`ClientError::Unavailable`] until the node is a member.
+pub fn require_features(node: &dyn ApiNode, features: &[&str]) -> Result<(), ClientError> {
+    if features.is_empty() {
+        return Ok(());
+    }
+    let view = node.view().ok_or(ClientError::Unavailable)?;
+    if features.iter().all(|feature| view.cluster_state.has_feature(feature)) { Ok(()) } else { Err(ClientError::Unsupported) }
+}
+
+/// Sends declared requests.
+pub trait Requests {
+    /// The client that has the region and the rights, and the link to that region.
+    fn sender(&self) -> (&RegionClient, &dyn Link);
+
+    /// Changes the region. The first write to the stream `events` of the region `global` creates it.
+    fn propose<R: Request + Into<Operation>>(&self, request: R) -> Pending<'_, R::Reply> {
+        let (client, link) = self.sender();
+        Pending::of_operation(client, link, request, client.is_patient)
+    }
+
+    /// Asks the region a question.
+    fn read<R: Request + Into<Query>>(&self, request: R, consistency: Consistency) -> Pending<'_, R::Reply> {
+        let (client, link) = self.sender();
+        let query: Query = request.into();
+        Pending {
+            features: query.features(),
+            reply: send_query(client, link, query, consistency),
+            typed: |found| R::typed_reply(found.reply).ok_or(ClientError::Unsupported),
+        }
+    }
+
+    /// Asks any question whose reply is a page, and also returns the age of that.
+    fn page(&self, query: &Query, consistency: Consistency) -> Pending<'_, Records> {
+        let (client, link) = self.sender();
+        Pending { features: query.features(), reply: send_query(client, link, query.clone(), consistency), typed: dated_page }
+    }
+}
+
+impl Requests for RegionClient {
+    fn sender(&self) -> (&RegionClient, &dyn Link) {
+        match &self.access {
+            Access::Node(node) => (self, node.region_link().unwrap_or(node)),
+            Access::Http(http) => (self, http),
+        }
+    }
+}
+
+impl RegionClient {
+    /// Like [`Requests::propose`]. A node repeats the operation for some time while its outcome is unknown.
+    pub(crate) fn propose_patiently<R: Request + Into<Operation>>(&self, request: R) -> Pending<'_, R::Reply> {
+        let (client, link) = self.sender();
+        Pending::of_operation(client, link, request, true)
+    }
+}
+
+type ReplyFuture<'a> = BoxFuture<'a, Result<DatedReply, ClientError>>;
+
+/// The future of a request with a reply of the type `T`.
+#[must_use = "the request is sent only if this is awaited"]
+pub struct Pending<'a, T> {
+    features: &'static [&'static str],
+    reply: ReplyFuture<'a>,
+    typed: fn(DatedReply) -> Result<T, ClientError>,
+}
+
+impl<'a, T> Pending<'a, T> {
+    fn of_operation<R: Request<Reply = T> + Into<Operation>>(
+        client: &'a RegionClient,
+        link: &'a dyn Link,
+        request: R,
+        is_patient: bool,
+    ) -> Self {
+        let operation: Operation = request.into();
+        Pending {
+            features: operation.features(),
+            reply: send_operation(client, link, operation, is_patient),
+            // The region has not refused the operation, so the error must not say that nothing was changed.
+            typed: |found| R::typed_reply(found.reply).ok_or(ClientError::OutcomeUnknown),
+        }
+    }
+
+    /// The features that the cluster needs for the request.
+    pub fn features(&self) -> &'static [&'static str] {
+        self.features
+    }
+}
+
+impl<T> Future for Pending<'_, T> {
+    type Output = Result<T, ClientError>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        let reply = ready!(self.reply.as_mut().poll(context));
+        Poll::Ready(reply.and_then(self.typed))
+    }
+}
+
+fn dated_page(DatedReply { reply, stale_since }: DatedReply) -> Result<Records, ClientError> {
+    let Reply::Page(Page { records, through, has_gap, has_more }) = reply else { return Err(ClientError::Unsupported) };
+    Ok(Records { records, through, has_gap, has_more, stale_since })
+}
+
+#[inline(never)]
+pub(crate) fn send_operation<'a>(client: &'a RegionClient, link: &'a dyn Link, operation: Operation, is_patient: bool) -> ReplyFuture<'a> {
+    Box::pin(async move {
+        let stream = match (link.send_operation(client, &operation, is_patient).await, &operation) {
+            (Err(error), Operation::Write { stream, .. })
+                if error.is_missing_stream() && stream.as_str() == EVENTS && *client.region == *RegionName::GLOBAL =>
+            {
+                stream
+            }
+            (result, _) => return result.map(DatedReply::from),
+        };
+
+        // Boxed, because it would make the state of each write larger.
+        let create = Box::new(Operation::ConfigureStream { stream: stream.clone(), config: StreamConfig::events(), is_new: true });
+        // Another host may have created it meanwhile.
+        if let Err(error) = link.send_operation(client, &create, is_patient).await
+            && !matches!(error.refusal(), Some(Refusal::StreamExists { .. }))
+        {
+            return Err(error);
+        }
+        link.send_operation(client, &operation, is_patient).await.map(DatedReply::from)
+    })
+}
+
+/// Follows a search until it has a match or ends.
+#[inline(never)]
+pub(crate) fn send_query<'a>(client: &'a RegionClient, link: &'a dyn Link, mut query: Query, consistency: Consistency) -> ReplyFuture<'a> {
+    Box::pin(async move {
+        let mut complete_through = Revision(u64::MAX);
+        loop {
+            let mut found = link.send_query(client, &query, consistency).await?;
+            if let Reply::Page(page) = &mut found.reply {
+                page.through = page.through.min(complete_through);
+            }
+            let Reply::Continue { query: rest, through } = found.reply else { return Ok(found) };
+
+            query = query.continued_by(rest);
+            if let Some(through) = through {
+                complete_through = complete_through.min(through);
+            }
+            tokio::task::yield_now().await;
+        }
+    })
+}
