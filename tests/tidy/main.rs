@@ -8,6 +8,7 @@ mod forbidden_code;
 mod imports;
 mod log_messages;
 mod public_names;
+mod region_requests;
 mod released_modules;
 mod released_shapes;
 mod rust_source;
