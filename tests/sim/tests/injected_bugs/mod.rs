@@ -27,11 +27,15 @@ const SEEDS: u64 = 200;
 /// The first seed that finds each of the rare bugs. The search starts there to save time. If the protocol changes, it only takes longer.
 const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::AcceptedOlderConfig, 88),
+    (InjectedBug::ApplyReadsClock, 3),
+    (InjectedBug::ConfigsNotRepaired, 4),
     (InjectedBug::EarlyAcknowledgment, 12),
     (InjectedBug::EndedGroupDeletesCopy, 12),
     (InjectedBug::FilesOfSnapshotRemoved, 3),
-    (InjectedBug::ForgetfulVoterStays, 10),
+    (InjectedBug::ForgetfulVoterStays, 16),
     (InjectedBug::RenumberedBatch, 24),
+    (InjectedBug::ReplacedVoterDeletesCopy, 1),
+    (InjectedBug::SingleReporterSuffices, 3),
     (InjectedBug::StuckDiskLeads, 1),
 ];
 
