@@ -44,6 +44,8 @@ pub enum Change {
     ClearChecks(String),
     /// Sets the result of the check with this id.
     ReportCheck(String, Health),
+    /// Discards the results of the checks of instances, and runs these at once. The end of a drain does that too.
+    Recheck(Target),
 }
 
 /// The client of a request. The default may change all services, but not add a check that runs a program.

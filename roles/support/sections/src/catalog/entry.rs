@@ -46,6 +46,12 @@ pub struct ServiceEntry {
     /// The results of its own checks, by their ids.
     #[serde(skip_serializing_if = "is_default")]
     pub checks: BTreeMap<String, CheckState>,
+    /// Whether a check may have seen only a former process. Readers use [`HostServices::awaits_check`](super::HostServices::awaits_check).
+    #[serde(skip_serializing_if = "is_default")]
+    pub awaits_check: bool,
+    /// Whether it has failed or left repeatedly. Readers use [`HostServices::is_flapping`](super::HostServices::is_flapping).
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_flapping: bool,
     /// The credential that has registered it at its host.
     #[serde(skip_serializing_if = "is_default")]
     pub credential: Option<CredentialId>,

@@ -126,7 +126,14 @@ impl CatalogHost {
         if !view.configs.contains_key(&node) && !view.registered.contains_key(&node) {
             return None;
         }
-        Self::with_config(view.configs.get(&node), |services| Self::with_services(viewpoint, node, services))
+        let config = view.configs.get(&node);
+        Self::with_config(config, |mut services| {
+            // The host has joined again, maybe after a crash, and its new config has not arrived yet.
+            if config.is_some_and(|signed| signed.config.node != node) {
+                services.outdate_results();
+            }
+            Self::with_services(viewpoint, node, services)
+        })
     }
 
     /// A host that is down, with its last addresses and services. Clients get none of its instances. `None` if it is not down.

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::check::CheckState;
 use super::entry::{ServiceEntry, ServiceKey};
 use super::is_default;
-use crate::SectionError;
 use crate::limits::{MAX_CHECKS, MAX_DNS_TAGS, MAX_HOST_CHECKS, MAX_INSTANCES, check_count, short_line};
+use crate::{HealthStatus, SectionError};
 
 /// The content of the section `service`. Read and write it through [`Section`](crate::Section), which knows its encodings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +50,27 @@ impl HostServices {
     /// The checks that count for an instance. A program can add a check of the whole host, which must not stop the plain services of its operator.
     pub fn checks_of<'a>(&'a self, entry: &'a ServiceEntry) -> impl Iterator<Item = (&'a String, &'a CheckState)> {
         self.host_checks.iter().filter(|_| entry.id.is_some()).chain(&entry.checks)
+    }
+
+    /// Whether an instance lacks a result since its last resume, or since the return of its host, and no check is known to fail.
+    ///
+    /// Its health says nothing then. It is that of a former process, or it is failing, so that version 0.1.2 holds the instance back too.
+    pub fn awaits_check(&self, entry: &ServiceEntry) -> bool {
+        entry.awaits_check && self.checks_of(entry).next().is_some()
+    }
+
+    /// Whether an instance has failed or left repeatedly, and has not been stable since. Its health is still that of its checks.
+    pub fn is_flapping(&self, entry: &ServiceEntry) -> bool {
+        entry.is_flapping && entry.drain.is_none()
+    }
+
+    /// Lets each instance whose checks pass [await](Self::awaits_check) new results.
+    pub fn outdate_results(&mut self) {
+        for position in 0..self.entries.len() {
+            let statuses = self.checks_of(&self.entries[position]).map(|(_, check)| check.health.status);
+            let worst = statuses.max_by_key(|status| *status as u8);
+            self.entries[position].awaits_check |= worst.is_some_and(|status| status != HealthStatus::Failing);
+        }
     }
 
     /// Adds the instances of the registry. Those with the same name and port are one, with all their tags. If the host publishes such an
