@@ -9,6 +9,7 @@ use hivemind_sections::{HostSection, HttpRoutes, HttpSection, Readiness, Section
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
+use hivemind_types::wire::host_config::HostConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 use imbl::OrdMap;
 
@@ -182,8 +183,13 @@ fn unusable_services(view: &View, node: NodeId) -> Option<String> {
 /// The routes of a host, and the positions of those with `near = true`. `None` if it has no routes for this proxy. If its section is
 /// invalid, the last valid one is still used.
 fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<(HostRoutes, BTreeSet<usize>)> {
-    let member = view.member(node).filter(|member| !is_private_to_other_ship(view, member))?;
-    let section = view.configs.get(&node)?.config.section(&HttpSection::kind())?;
+    // A host that is down keeps its routes. Otherwise, their requests would reach a wildcard, a shorter path or a conflicting route.
+    let member = view.cluster_state.host(node)?;
+    let config = &view.configs.get(&node).or_else(|| view.last_configs().get(&node))?.config;
+    let section = config.section(&HttpSection::kind())?;
+    if is_private_to_other_ship(view, member, config) {
+        return None;
+    }
     let (section, near, error) = match HttpRoutes::decode(&section.body) {
         Ok(routes) => (Arc::new(routes.section), routes.near, None),
         Err(error) => (last.cloned().unwrap_or_default(), BTreeSet::new(), Some(error.to_string())),
@@ -193,9 +199,18 @@ fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Op
 }
 
 /// Whether only its own ship can send requests to a host. Elsewhere, its routes would lack instances, or conflict with those of other ships.
-fn is_private_to_other_ship(view: &View, member: &MemberInfo) -> bool {
+fn is_private_to_other_ship(view: &View, member: &MemberInfo, config: &HostConfig) -> bool {
+    let placement = Viewpoint::from(view).placement_of(member);
+    if !placement.is_on_other_ship {
+        return false;
+    }
+    // The catalog also knows the registry, but lacks the addresses of a host that has just joined again.
+    let listed = CatalogHost::last_known(view, member.node).or_else(|| CatalogHost::of(view, member.node));
+    let addresses = HostSection::of(config).unwrap_or_default().addresses;
+    let mut published = CatalogHost::new(member.name.clone(), addresses, HostServices::of(config).unwrap_or_default());
+    published.placement = placement;
     let is_usable = |host: CatalogHost| !host.usable_addresses().is_empty() || host.instances().any(|one| !one.addresses.is_empty());
-    Viewpoint::from(view).placement_of(member).is_on_other_ship && !CatalogHost::of(view, member.node).is_some_and(is_usable)
+    !is_usable(published) && !listed.is_some_and(is_usable)
 }
 
 /// Whether all members run on the machine of this node.
@@ -227,8 +242,8 @@ impl Role for Nginx {
         state.is_on_one_machine = own.is_some_and(|own| is_on_one_machine(view, own));
         let affects_all = Viewpoint::may_have_moved(view, changed);
         if affects_all {
-            let removed: Vec<NodeId> = last.hosts.keys().filter(|node| !view.configs.contains_key(*node)).copied().collect();
-            view.configs.keys().copied().chain(removed).for_each(|node| state.update_host(view, node));
+            let nodes: BTreeSet<&NodeId> = view.configs.keys().chain(view.last_configs().keys()).chain(last.hosts.keys()).collect();
+            nodes.into_iter().for_each(|node| state.update_host(view, *node));
             state.unusable_hosts.clear();
             CatalogHost::ids(view).for_each(|node| state.check_services(view, node));
         } else {
