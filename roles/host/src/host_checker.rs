@@ -31,10 +31,10 @@ impl HostChecker {
 
     /// Continues with a new version of the host file. Unchanged checks keep their results.
     pub fn update(&mut self, host: HostDefinition) {
-        let HostDefinition { file, mut services, near_routes } = host;
+        let HostDefinition { file, mut services, near_routes, route_options } = host;
         services.checks.retain(|(_, check)| check.probe != Probe::Report);
         self.checks.set(&services, &Reports::new());
-        let host = HostDefinition::new(file, services, near_routes);
+        let host = HostDefinition::new(file, services, near_routes, route_options);
         self.is_new |= host != self.host;
         self.host = host;
     }

@@ -277,9 +277,10 @@ fn of_config(config: &ConfigDetail, host: Option<&NodeName>, name: &str, served:
     let routes = routes.filter(|(server_name, ..)| is_server_name_of(server_name, name));
     let routes = routes.map(|(server_name, position, route)| {
         let near = if http.near.contains(&position) { ", near first" } else { "" };
+        let options: String = http.options.get(&position).copied().unwrap_or_default().names().flat_map(|name| [", ", name]).collect();
         let reason = || format!("clients get the status 503, because `{}` has no instance that they can use", route.service);
         let left_out = (!served.contains(route.service.as_str())).then(reason);
-        Published { left_out, ..published("http", format!("{server_name}{} to {}{near}", route.path, route.service)) }
+        Published { left_out, ..published("http", format!("{server_name}{} to {}{near}{options}", route.path, route.service)) }
     });
     addresses.into_iter().map(|address| published("host", address)).chain(records).chain(routes).collect()
 }

@@ -1,9 +1,9 @@
 //! All that host files say about a host.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::catalog::HostServices;
-use hivemind_sections::{HttpRoutes, Section, SectionError};
+use hivemind_sections::{HttpRoutes, RouteOptions, Section, SectionError};
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::codec::SECTION_LIMIT;
 use hivemind_types::wire::host_config::Section as ConfigSection;
@@ -20,11 +20,18 @@ pub struct HostDefinition {
     pub(crate) services: ServiceDefinitions,
     /// The positions of the routes with `near = true`.
     pub(crate) near_routes: BTreeSet<usize>,
+    /// The other options of the routes, by position.
+    pub(crate) route_options: BTreeMap<usize, RouteOptions>,
 }
 
 impl HostDefinition {
-    pub(crate) fn new(file: HostFile, services: ServiceDefinitions, near_routes: BTreeSet<usize>) -> Self {
-        HostDefinition { file: file.with_services(&services), services, near_routes }
+    pub(crate) fn new(
+        file: HostFile,
+        services: ServiceDefinitions,
+        near_routes: BTreeSet<usize>,
+        route_options: BTreeMap<usize, RouteOptions>,
+    ) -> Self {
+        HostDefinition { file: file.with_services(&services), services, near_routes, route_options }
     }
 
     /// The name of the host.
@@ -38,7 +45,9 @@ impl HostDefinition {
     }
 
     fn routes(&self) -> HttpRoutes {
-        HttpRoutes::new(self.file.http.clone(), self.near_routes.clone())
+        let mut routes = HttpRoutes::new(self.file.http.clone(), self.near_routes.clone());
+        routes.options.clone_from(&self.route_options);
+        routes
     }
 
     /// The parts that are too large to publish, each with the key of its entries in a file.
@@ -63,7 +72,7 @@ impl HostDefinition {
 
 impl From<HostFile> for HostDefinition {
     fn from(file: HostFile) -> Self {
-        HostDefinition { services: file.service_definitions(), file, near_routes: BTreeSet::new() }
+        HostDefinition { services: file.service_definitions(), file, near_routes: BTreeSet::new(), route_options: BTreeMap::new() }
     }
 }
 

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::catalog::names;
 use hivemind_sections::limits::{MAX_HEADERS, MAX_ROUTES, MAX_SERVER_NAMES};
-use hivemind_sections::{HttpRoute, HttpRoutes, SectionError};
+use hivemind_sections::{HttpRoute, HttpRoutes, RouteOptions, SectionError};
 use toml::de::DeValue;
 
 use super::error::FileProblem;
 use super::error_list::ErrorList;
 use super::table_reader::TableReader;
 
+const KEYS: &[&str] = &["names", "path", "service", "certificate", "headers", "near", "keepalive", "sticky", "grpc"];
 const EXAMPLE: &str = "`[[http]]` with `names = [\"www.example.org\"]` and `service = \"web\"` below it";
 const NAMES_EXAMPLE: &str = "`names = [\"www.example.org\"]`";
 const PATH_EXAMPLE: &str = "`path = \"/shop/\"`";
@@ -25,8 +26,9 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usiz
     let mut routes = HttpRoutes::default();
     let mut seen = BTreeSet::new();
     for entry in field.entries(MAX_ROUTES, EXAMPLE, errors) {
-        let Some(table) = entry.table(&["names", "path", "service", "certificate", "headers", "near"], EXAMPLE, errors) else { continue };
+        let Some(table) = entry.table(KEYS, EXAMPLE, errors) else { continue };
         let is_near = table.optional("near").and_then(|field| field.boolean("`near = true`", errors));
+        let options = read_options(&table, errors);
         let Some(route) = read_route(&table, errors) else { continue };
         for name in &route.names {
             if !seen.insert((name.clone(), route.path.clone())) {
@@ -36,10 +38,26 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usiz
         if is_near == Some(true) {
             routes.near.insert(offsets.len());
         }
+        if !options.is_default() {
+            routes.options.insert(offsets.len(), options);
+        }
         offsets.push(entry.offset);
         routes.section.routes.push(route);
     }
     (offsets, routes)
+}
+
+fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions {
+    let mut is_on = |key, example| table.optional(key).and_then(|field| field.boolean(example, errors)) == Some(true);
+    let mut options = RouteOptions::default();
+    options.keepalive = is_on("keepalive", "`keepalive = true`");
+    options.sticky = is_on("sticky", "`sticky = true`");
+    options.grpc = is_on("grpc", "`grpc = true`");
+    if options.grpc && table.optional("certificate").is_none() {
+        let example = "`certificate = \"example.org\"`, because proxies accept gRPC only over TLS";
+        table.error("certificate", FileProblem::MissingKey { example }, errors);
+    }
+    options
 }
 
 fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRoute> {

@@ -9,7 +9,7 @@ use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST,
 };
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpRoutes};
+use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpRoutes, RouteOptions};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 
@@ -33,6 +33,7 @@ pub(crate) struct ParsedFile {
     host: HostFile,
     services: ServiceDefinitions,
     near_routes: BTreeSet<usize>,
+    route_options: BTreeMap<usize, RouteOptions>,
     offsets: EntryOffsets,
 }
 
@@ -50,6 +51,7 @@ impl ParsedFile {
             host: host.file,
             services: host.services,
             near_routes: host.near_routes,
+            route_options: host.route_options,
             offsets,
         })
     }
@@ -108,7 +110,8 @@ pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRule
         errors.push(file.error(offset, format!("dns[{index_in_file}]"), problem));
     }
     let dns = DnsSection { records: records.into_iter().cloned().collect() };
-    let host = HostDefinition::new(HostFile { host, http: http.section, dns, ..HostFile::empty(name.clone()) }, services, http.near);
+    let host =
+        HostDefinition::new(HostFile { host, http: http.section, dns, ..HostFile::empty(name.clone()) }, services, http.near, http.options);
     for (key, problem) in host.oversized_parts() {
         let last_file = files.iter().rfind(|file| file.offsets.has(key));
         errors.extend(last_file.map(|file| file.error(0, String::new(), problem)));
@@ -202,6 +205,9 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
             }
             if file.near_routes.contains(&index) {
                 merged.near.insert(merged.section.routes.len());
+            }
+            if let Some(options) = file.route_options.get(&index) {
+                merged.options.insert(merged.section.routes.len(), *options);
             }
             merged.section.routes.push(route.clone());
         }

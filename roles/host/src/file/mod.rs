@@ -163,7 +163,7 @@ fn read_host(
     let offsets = EntryOffsets { addresses: address_offsets, services: services.offsets, routes: route_offsets, records: record_offsets };
     let records = records.into_iter().map(|entry| entry.record).collect();
     let file = HostFile { host: HostSection { addresses }, http: routes.section, dns: DnsSection { records }, ..HostFile::empty(name) };
-    let host = HostDefinition::new(file, services.definitions, routes.near);
+    let host = HostDefinition::new(file, services.definitions, routes.near, routes.options);
     if errors.is_empty() {
         for (key, problem) in host.oversized_parts() {
             table.error(key, problem, errors);

@@ -9,7 +9,7 @@ use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_sections::catalog::{CheckKey, Probe, Redirects, ServiceKey};
-use hivemind_sections::{CheckDefinition, Health, Instance, ServiceRequestError};
+use hivemind_sections::{CheckDefinition, Health, Instance, RouteOptions, ServiceRequestError};
 use hivemind_types::ids::Digest256;
 use hivemind_types::keys::hash;
 use serde::{Deserialize, Serialize};
@@ -147,13 +147,16 @@ struct LastValidFile {
     model: Option<ServiceDefinitions>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     near_routes: BTreeSet<usize>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    route_options: BTreeMap<usize, RouteOptions>,
 }
 
 /// The content of the host files when they were last valid. `None` if that is not known.
 pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
-    let LastValidFile { file, model, near_routes } = serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
+    let LastValidFile { file, model, near_routes, route_options } =
+        serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
     Some(match model {
-        Some(services) => HostDefinition::new(file, services, near_routes),
+        Some(services) => HostDefinition::new(file, services, near_routes, route_options),
         None => file.into(),
     })
 }
@@ -250,7 +253,12 @@ impl Store {
 
     /// Saves the content of the host files, so that health checks and `drain` also work after a restart if a file has an error then.
     pub(super) async fn save_last_valid(&mut self, host: &HostDefinition) {
-        let file = LastValidFile { file: host.file.clone(), model: Some(host.services.clone()), near_routes: host.near_routes.clone() };
+        let file = LastValidFile {
+            file: host.file.clone(),
+            model: Some(host.services.clone()),
+            near_routes: host.near_routes.clone(),
+            route_options: host.route_options.clone(),
+        };
         let bytes = serde_json::to_vec(&file).expect("a host consists of strings, numbers and lists");
         if let Err(error) = self.replace((LAST_VALID_FILE, bytes)).await {
             tracing::warn!(%error, "cannot save the content of the host files");

@@ -1,6 +1,6 @@
 //! The section `http` with the options for which the released [`HttpRoute`](crate::HttpRoute) has no fields.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,12 +16,47 @@ pub struct HttpRoutes {
     /// The positions of the routes whose requests go to the [nearest](crate::catalog::nearest) instances.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub near: BTreeSet<usize>,
+    /// The options of the routes that have some, by position. A proxy with version 0.1.2 ignores them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub options: BTreeMap<usize, RouteOptions>,
+}
+
+/// How a proxy passes the requests of a route to the instances. By default, all options are off.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct RouteOptions {
+    /// Whether a connection to an instance is kept for further requests.
+    pub keepalive: bool,
+    /// Whether all requests from one address go to the same instance.
+    pub sticky: bool,
+    /// Whether the instances get gRPC instead of HTTP/1.1.
+    pub grpc: bool,
+}
+
+impl RouteOptions {
+    /// Whether all options are off.
+    pub fn is_default(self) -> bool {
+        self == RouteOptions::default()
+    }
+
+    /// The options that are on, as host files name them.
+    pub fn names(self) -> impl Iterator<Item = &'static str> {
+        let all = [("keepalive", self.keepalive), ("sticky", self.sticky), ("grpc", self.grpc)];
+        all.into_iter().filter(|(_, is_on)| *is_on).map(|(name, _)| name)
+    }
+
+    /// Adds the options that another host gives the same route. `grpc` stays, because another protocol would stop a working route.
+    pub fn include(&mut self, other: RouteOptions) {
+        self.keepalive |= other.keepalive;
+        self.sticky |= other.sticky;
+    }
 }
 
 impl HttpRoutes {
     /// The value with these fields.
     pub fn new(section: HttpSection, near: BTreeSet<usize>) -> Self {
-        HttpRoutes { section, near }
+        HttpRoutes { section, near, options: BTreeMap::new() }
     }
 }
 
@@ -29,7 +64,7 @@ impl Section for HttpRoutes {
     const KIND: &'static str = HttpSection::KIND;
 
     fn check(&self) -> Result<(), SectionError> {
-        if let Some(position) = self.near.range(self.section.routes.len()..).next() {
+        if let Some(position) = self.near.iter().chain(self.options.keys()).find(|position| **position >= self.section.routes.len()) {
             return Err(SectionError::Decode(format!("it has no route {position}")));
         }
         self.section.check()

@@ -2,7 +2,7 @@
 //! reverse proxies and programs always agree.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
@@ -38,6 +38,9 @@ pub struct ServiceInstance {
     /// How far that site is from this node. The least one is the nearest.
     #[serde(skip)]
     pub distance: Distance,
+    /// The further addresses that DNS has for it.
+    #[serde(skip)]
+    pub other_addresses: Vec<IpAddr>,
 }
 
 /// The instances on one host, with their readiness.
@@ -145,6 +148,7 @@ fn host_instances(view: &View, node: NodeId) -> HostInstances {
             meta: entry.meta.clone(),
             site: host.placement.site.clone(),
             distance: host.placement.distance.clone(),
+            other_addresses: addresses[1..].to_vec(),
         };
         Some((readiness?, instance))
     };

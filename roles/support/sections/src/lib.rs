@@ -39,7 +39,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub use catalog::{CheckState, Readiness, Registration, ServiceRequestError, ServiceSelector, ServiceSelectorError, name_of_address};
-pub use http_routes::HttpRoutes;
+pub use http_routes::{HttpRoutes, RouteOptions};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};
