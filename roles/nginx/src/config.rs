@@ -4,19 +4,18 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hivemind_sections::{HttpRoute, PublisherRules};
+use hivemind_sections::{HttpRoute, PublisherRules, RouteOptions};
 use hivemind_template::LazyList;
 use hivemind_types::ids::NodeName;
-use serde::ser::SerializeStruct as _;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
-use crate::data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
+use crate::data::{HostRoutes, LocalInstance, NearRoutes, ProxyData};
 use crate::options::{Build, ClientSettings, TemplateOptions};
+use crate::upstreams::{Service, Target, Upstreams};
 
 /// The settings of the machine that decide about the content of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,55 +112,6 @@ pub struct ProxyConfig {
     pub(crate) options: TemplateOptions,
 }
 
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Service {
-    pub(crate) name: String,
-    instances: LazyList<Backend>,
-    backups: Vec<Backend>,
-}
-
-impl Service {
-    /// The directives `server` of all instances. A loop over thousands of instances would take most of the time.
-    ///
-    /// nginx does not judge the instances itself (`max_fails`): a few requests on which each instance fails would stop the service.
-    fn server_lines(&self) -> String {
-        let mut server_lines = String::with_capacity(self.instances.len() * 80);
-        for Backend { address, weight } in self.instances.iter() {
-            let _ = writeln!(server_lines, "    server {address} weight={weight} max_fails=0;");
-        }
-        // The template ends the last line.
-        server_lines.pop();
-        server_lines
-    }
-
-    /// The directives `server` of the backups, each with its line break.
-    fn backup_lines(&self) -> String {
-        let mut lines = String::new();
-        for Backend { address, weight } in &self.backups {
-            let _ = writeln!(lines, "    server {address} weight={weight} max_fails=0 backup;");
-        }
-        lines
-    }
-}
-
-impl Serialize for Service {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut fields = serializer.serialize_struct("Service", 4)?;
-        fields.serialize_field("name", &self.name)?;
-        fields.serialize_field("instances", &self.instances)?;
-        fields.serialize_field("server_lines", &self.server_lines())?;
-        fields.serialize_field("backup_lines", &self.backup_lines())?;
-        fields.end()
-    }
-}
-
-/// An instance without the name of its service.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-struct Backend {
-    address: SocketAddr,
-    weight: u16,
-}
-
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct Server {
     pub(crate) name: String,
@@ -201,11 +151,8 @@ struct Location {
     path: String,
     /// Whether only HTTPS is allowed.
     tls: bool,
-    service: String,
-    /// `upstream`, `dns`, or `none` if the route cannot be served. Clients then get the status 503.
-    target: &'static str,
-    /// The name and port of the service in DNS, if `target` is `dns`.
-    dns_name: String,
+    #[serde(flatten)]
+    target: Target,
     headers: BTreeMap<String, String>,
 }
 
@@ -215,19 +162,8 @@ struct Claim<'a> {
     route: &'a HttpRoute,
     /// Whether any host that publishes this route gives it `near = true`.
     is_near: bool,
-}
-
-/// Ends the name of the upstream with the nearest instances of a service. The label of a service has no underscore.
-const NEAR_SUFFIX: &str = "_near";
-
-/// Groups sorted instances by the name of their upstream.
-fn upstreams(instances: &[Instance], suffix: &str) -> HashMap<String, Vec<Backend>> {
-    let mut upstreams: HashMap<String, Vec<Backend>> = HashMap::new();
-    for group in instances.chunk_by(|a, b| a.service == b.service) {
-        let backends = group.iter().map(|Instance { address, weight, .. }| Backend { address: *address, weight: *weight });
-        upstreams.entry(format!("{}{suffix}", group[0].service)).or_default().extend(backends);
-    }
-    upstreams
+    /// The options that any of these hosts gives it.
+    options: RouteOptions,
 }
 
 impl ProxyConfig {
@@ -276,14 +212,11 @@ impl ProxyConfig {
                  correct `addresses` in the host file of {host}"
             ));
         }
-        let mut instances = upstreams(&data.instances, "");
-        instances.extend(upstreams(&near.instances, NEAR_SUFFIX));
-        let mut backups = upstreams(&near.backups, NEAR_SUFFIX);
-        let local_services: BTreeSet<&str> = data.local_instances.iter().map(|instance| instance.service.as_str()).collect();
-        let (mut used, mut missing) = (BTreeSet::new(), BTreeSet::new());
+        let mut upstreams = Upstreams::new(data, near, settings);
+        let mut missing = BTreeSet::new();
         let mut servers: BTreeMap<&str, Server> = BTreeMap::new();
         let (mut excluded_names, mut lacking_certificate) = (BTreeSet::new(), BTreeSet::new());
-        for ((name, path), Claim { host, route, is_near }) in &claims {
+        for ((name, path), Claim { host, route, is_near, options }) in &claims {
             let name = *name;
             if let Some(reason) = exclusions.refused.reason_without(name) {
                 if excluded_names.insert(name) {
@@ -319,16 +252,11 @@ impl ProxyConfig {
                     host.host
                 ));
             }
-            // The answers of the DNS server would contain the local addresses, and be near to that server instead of this proxy.
-            let uses_dns = !is_near && !local_services.contains(route.service.as_str());
-            let upstream = if *is_near { format!("{}{NEAR_SUFFIX}", route.service) } else { route.service.clone() };
-            let (target, dns_name) = match &unusable {
-                Some(_) => ("none", String::new()),
-                None => target(instances.get(&upstream), &route.service, settings, uses_dns),
+            let target = match &unusable {
+                Some(_) => Target::none(&route.service),
+                None => upstreams.target(&route.service, *is_near, *options),
             };
-            if target == "upstream" {
-                used.insert(upstream.clone());
-            } else if target == "none" && unusable.is_none() && missing.insert(route.service.as_str()) {
+            if target.is_none() && unusable.is_none() && missing.insert(route.service.as_str()) {
                 let service = &route.service;
                 unusable = Some(format!(
                     "the service `{service}` has no usable instance: none exists, or all are drained or failing; see `hivemind services`"
@@ -343,20 +271,13 @@ impl ProxyConfig {
                 host: host.host.clone(),
                 path: path.to_string(),
                 tls: certificate.is_some(),
-                service: upstream,
                 target,
-                dns_name,
                 // The values are written in quotes.
                 headers: route.headers.iter().map(|(name, value)| (name.clone(), value.replace('"', "\\\""))).collect(),
             });
         }
         servers.values_mut().for_each(Server::find_folder_routes);
         set_wildcard_certificates(&mut servers, &lacking_certificate);
-        let services = used.into_iter().map(|name| Service {
-            instances: instances.remove(&name).unwrap_or_default().into(),
-            backups: backups.remove(&name).unwrap_or_default(),
-            name,
-        });
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let config = ProxyConfig {
             listen: settings.listen.clone(),
@@ -371,7 +292,7 @@ impl ProxyConfig {
             max_upload: settings.max_upload,
             idle_timeout: settings.idle_timeout,
             webroot: webroot.to_owned(),
-            services: services.collect::<Vec<_>>().into(),
+            services: upstreams.into_services().into(),
             longest_name: servers.keys().map(|name| name.len()).max().unwrap_or_default(),
             servers: servers.into_values().collect::<Vec<_>>().into(),
             has_server_names_hash: exclusions.server_names_hash,
@@ -422,13 +343,15 @@ fn winning_claims<'a>(
             problems.push(format!("the HTTP routes of host {} are not valid, so its last valid ones are used: {error}", host.host));
         }
         let near_positions = near.positions.get(&host.host);
-        let section = (Arc::as_ptr(&host.section), near_positions);
+        let host_options = near.options.get(&host.host);
+        let section = (Arc::as_ptr(&host.section), near_positions, host_options);
         if accepted.contains(&section) {
             continue;
         }
         let known_problems = problems.len();
         for (position, route) in host.section.routes.iter().enumerate() {
             let is_near = near_positions.is_some_and(|positions| positions.contains(&position));
+            let options = host_options.and_then(|options| options.get(&position)).copied().unwrap_or_default();
             let shown = |name: &str| format!("`{name}{}` of host {}", route.path, host.host);
             // All sections were checked.
             let Some(path) = route.decoded_path() else { continue };
@@ -448,12 +371,15 @@ fn winning_claims<'a>(
                         "the route {} is left out: the host may not publish this name; add it to `roles.nginx.publishers`",
                         shown(name)
                     ));
-                } else if let Some(Claim { host: winner, route: first, is_near: is_any_near }) =
+                } else if let Some(Claim { host: winner, route: first, is_near: is_any_near, options: all_options }) =
                     claims.get_mut(&(name.as_str(), path.clone()))
                 {
                     // All hosts of a service can publish its route, so that it does not depend on one of them.
-                    if (&first.service, &first.certificate, &first.headers) == (&route.service, &route.certificate, &route.headers) {
+                    if (&first.service, &first.certificate, &first.headers) == (&route.service, &route.certificate, &route.headers)
+                        && all_options.grpc == options.grpc
+                    {
                         *is_any_near |= is_near;
+                        all_options.include(options);
                         continue;
                     }
                     problems.push(format!(
@@ -471,7 +397,7 @@ fn winning_claims<'a>(
                     ));
                 } else {
                     owners.entry(name).or_insert(&host.host);
-                    claims.insert((name, path.clone()), Claim { host, route, is_near });
+                    claims.insert((name, path.clone()), Claim { host, route, is_near, options });
                 }
             }
         }
@@ -480,18 +406,4 @@ fn winning_claims<'a>(
         }
     }
     claims.into_iter().collect()
-}
-
-/// How requests for a service leave nginx, and its name in DNS.
-///
-/// DNS addresses have no port. So a service with instances on several ports is always reached by its addresses.
-fn target(instances: Option<&Vec<Backend>>, service: &str, settings: &ConfigSettings, uses_dns: bool) -> (&'static str, String) {
-    let Some(first) = instances.and_then(|instances| instances.first()) else { return ("none", String::new()) };
-    let port = first.address.port();
-    let has_one_port = instances.is_some_and(|instances| instances.iter().all(|instance| instance.address.port() == port));
-    if !settings.resolvers.is_empty() && has_one_port && uses_dns {
-        ("dns", format!("{service}.service.{}:{port}", settings.zone))
-    } else {
-        ("upstream", String::new())
-    }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_sections::{HttpSection, Section as _, SectionError, Service, ServiceSection};
+use hivemind_sections::{HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection};
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +20,7 @@ pub struct ProxyData {
     pub local_instances: Vec<LocalInstance>,
 }
 
-/// What the routes with `near = true` add to [`ProxyData`].
+/// What the routes with `near = true` or other options add to [`ProxyData`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NearRoutes {
@@ -28,8 +28,40 @@ pub struct NearRoutes {
     pub positions: BTreeMap<NodeName, BTreeSet<usize>>,
     /// The instances of their services in the nearest site, sorted by service and host.
     pub instances: Vec<Instance>,
-    /// For a service with only one such instance, those of the next site. They get the requests that it fails.
+    /// For a service with such instances on only one host, those of the next site. They get the requests that this host fails.
     pub backups: Vec<Instance>,
+    /// The other options of the routes of each host, by position.
+    #[serde(default)]
+    pub options: BTreeMap<NodeName, BTreeMap<usize, RouteOptions>>,
+    #[serde(default)]
+    pub(crate) layout: Layout,
+}
+
+/// What the addresses of the served instances do not say about their hosts.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Layout {
+    /// The host of each instance that shares it with another one of its service. Containers can have addresses of their own.
+    pub(crate) shared_hosts: BTreeMap<SocketAddr, NodeName>,
+    /// The services with an instance for which nginx would get several addresses from DNS. It may listen only at the first.
+    pub(crate) multihomed_services: BTreeSet<String>,
+}
+
+impl Layout {
+    /// The layout of the instances of one service, which are sorted by host.
+    pub(crate) fn of(instances: &[&ServiceInstance]) -> Self {
+        let sharing = instances.chunk_by(|a, b| a.host == b.host).filter(|on_host| on_host.len() > 1).flatten();
+        // Beside an IPv4 address, nginx can ignore IPv6 addresses.
+        let multihomed = instances.iter().find(|one| one.other_addresses.iter().any(|other| other.is_ipv4() || one.address.is_ipv6()));
+        Layout {
+            shared_hosts: sharing.map(|one| (one.address, one.host.clone())).collect(),
+            multihomed_services: multihomed.iter().map(|one| one.service.clone()).collect(),
+        }
+    }
+
+    pub(crate) fn extend(&mut self, other: &Layout) {
+        self.shared_hosts.extend(other.shared_hosts.clone());
+        self.multihomed_services.extend(other.multihomed_services.clone());
+    }
 }
 
 /// The routes that a host publishes.

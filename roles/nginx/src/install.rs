@@ -22,6 +22,7 @@ use crate::main_file::MainFile;
 use crate::options::{ClientSettings, TemplateOptions};
 use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
+use crate::{ignored_options, old_workers};
 
 /// How long nginx may take to start a worker with the new configuration.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -199,13 +200,15 @@ impl Installer {
             Some(nginx) => nginx.clone(),
             None => self.nginx.insert(Program::find(&self.files.program)?).clone(),
         };
+        let pid_file = main_file.pid_file().unwrap_or_else(|| nginx.default_pid_file.clone());
+        let workers_problem = old_workers::problem(&pid_file, main_file.workers());
         let rendered = self.render(data, &template)?;
         let listen = self.content.listen[0];
         let installed = fs::read(&self.files.config).ok();
         let is_installed = |rendered: &Rendered| installed.as_deref() == Some(rendered.text.text.as_bytes());
         // nginx may be restarting.
         if is_installed(&rendered) && program::wait_for_generation(listen, &rendered.text.generation, RESTART_TIME).await.is_ok() {
-            return Ok(rendered.installed(false));
+            return Ok(rendered.installed(false, workers_problem));
         }
         let candidate = Candidate::new(&self.files, nginx, &main_file)?;
         let rendered = match self.test_rendered(rendered, data, &template, &candidate).await? {
@@ -221,9 +224,8 @@ impl Installer {
         };
         // While nginx refuses the same routes, there is nothing new.
         if is_installed(&rendered) && program::serves(listen, &rendered.text.generation).await {
-            return Ok(rendered.installed(false));
+            return Ok(rendered.installed(false, workers_problem));
         }
-        let pid_file = main_file.pid_file().unwrap_or_else(|| candidate.nginx.default_pid_file.clone());
         candidate.install(&rendered.text)?;
         let reloaded = match program::reload(&pid_file) {
             Ok(()) => program::wait_for_generation(listen, &rendered.text.generation, RELOAD_TIMEOUT).await,
@@ -235,7 +237,7 @@ impl Installer {
         }
         reloaded?;
         self.certificates.remove_unused(&rendered.text.text);
-        Ok(rendered.installed(true))
+        Ok(rendered.installed(true, workers_problem))
     }
 
     fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
@@ -254,6 +256,8 @@ impl Installer {
         config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());
         problems.extend(others);
         let text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
+        let own_text = if self.files.template.is_some() { Some(text.text.as_str()) } else { None };
+        problems.extend(ignored_options::problems(&config, own_text));
         Ok(Rendered { text, config, problems })
     }
 
@@ -366,7 +370,8 @@ struct Rendered {
 }
 
 impl Rendered {
-    fn installed(self, is_reloaded: bool) -> Installed {
+    fn installed(mut self, is_reloaded: bool, workers_problem: Option<String>) -> Installed {
+        self.problems.extend(workers_problem);
         let server_names = self.config.names().len();
         Installed { is_reloaded, server_names, problems: self.problems }
     }

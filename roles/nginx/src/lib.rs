@@ -15,11 +15,15 @@ mod config;
 mod data;
 #[cfg(feature = "io")]
 mod descriptor;
+#[cfg(feature = "io")]
+mod ignored_options;
 mod incremental_render;
 #[cfg(feature = "io")]
 mod install;
 #[cfg(feature = "io")]
 mod main_file;
+#[cfg(feature = "io")]
+mod old_workers;
 mod options;
 #[cfg(feature = "io")]
 mod private_nginx;
@@ -29,8 +33,10 @@ mod program;
 mod proxy;
 mod render;
 mod role;
+mod second_try;
 #[cfg(feature = "io")]
 mod service;
+mod upstreams;
 
 pub use config::{Certificate, ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
 pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};

@@ -31,6 +31,14 @@ impl MainFile {
         directives.iter().find(|directive| directive.words[0] == "pid").and_then(|pid| pid.words.get(1)).map(|path| self.absolute(path))
     }
 
+    /// The value of the directive `worker_processes`. `None`: one for each CPU.
+    pub(crate) fn workers(&self) -> Option<usize> {
+        match directives(&self.text).iter().find(|directive| directive.words[0] == "worker_processes") {
+            Some(directive) => directive.words.get(1)?.parse().ok(),
+            None => Some(1),
+        }
+    }
+
     /// Whether this file, or one that it includes, sets the size of the hash table of server names. Ignores the file of hivemind.
     pub(crate) fn sets_server_names_hash(&self, file: &Path) -> bool {
         let sets = |directives: &[Directive]| directives.iter().any(|directive| directive.words[0].starts_with("server_names_hash_"));

@@ -54,6 +54,7 @@ impl fmt::Display for Network {
 pub(crate) struct Build {
     pub(crate) version: [u32; 3],
     pub(crate) has_http2: bool,
+    pub(crate) lacks_split_clients: bool,
 }
 
 /// The variables of the template that follow from both.
@@ -64,10 +65,12 @@ pub(crate) struct TemplateOptions {
     http2: &'static str,
     /// Whether nginx reuses its connections to instances unless an upstream says `keepalive 0`. Older versions refuse that.
     has_default_keepalive: bool,
+    /// Whether nginx can divide requests among groups of instances. Some small builds cannot.
+    has_split_clients: bool,
 }
 
 impl TemplateOptions {
-    pub(crate) fn new(settings: &ClientSettings, Build { version, has_http2 }: Build) -> Self {
+    pub(crate) fn new(settings: &ClientSettings, Build { version, has_http2, lacks_split_clients }: Build) -> Self {
         // Before 1.19.7, HTTP/2 has lower limits for headers.
         let http2 = match settings.http2 && has_http2 {
             true if version >= [1, 25, 1] => "directive",
@@ -75,6 +78,11 @@ impl TemplateOptions {
             true | false => "none",
         };
         let trusted_proxies = settings.trusted_proxies.iter().map(ToString::to_string).collect();
-        TemplateOptions { trusted_proxies, http2, has_default_keepalive: version >= [1, 29, 7] }
+        TemplateOptions { trusted_proxies, http2, has_default_keepalive: version >= [1, 29, 7], has_split_clients: !lacks_split_clients }
+    }
+
+    #[cfg(feature = "io")]
+    pub(crate) fn has_http2(&self) -> bool {
+        self.http2 != "none"
     }
 }

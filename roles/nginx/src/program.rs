@@ -87,8 +87,11 @@ impl Program {
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         let version = text.split("nginx/").nth(1).and_then(|rest| rest.split_whitespace().next()).unwrap_or("unknown");
         let mut numbers = version.split('.').map(|number| number.parse::<u32>().unwrap_or_default());
-        let build =
-            Build { version: [(); 3].map(|()| numbers.next().unwrap_or_default()), has_http2: text.contains("--with-http_v2_module") };
+        let build = Build {
+            version: [(); 3].map(|()| numbers.next().unwrap_or_default()),
+            has_http2: text.contains("--with-http_v2_module"),
+            lacks_split_clients: text.contains("--without-http_split_clients_module"),
+        };
         if build.version < MIN_VERSION {
             return Err(ProgramError::OldVersion { program: path.to_owned(), version: version.to_owned() });
         }

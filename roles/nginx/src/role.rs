@@ -1,11 +1,11 @@
 //! The pure half of the role: it collects the HTTP routes and the service instances from the node's view.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
-use hivemind_sections::{HostSection, HttpRoutes, HttpSection, Readiness, Section as _, ServiceInstance, ServiceInstances};
+use hivemind_sections::{HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance, ServiceInstances};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
@@ -13,7 +13,7 @@ use hivemind_types::wire::host_config::HostConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 use imbl::OrdMap;
 
-use crate::data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
+use crate::data::{HostRoutes, Instance, Layout, LocalInstance, NearRoutes, ProxyData};
 
 /// The pure half of the role `nginx`.
 #[derive(Clone, Copy, Debug)]
@@ -30,8 +30,8 @@ pub struct ProxyState {
     hosts: OrdMap<NodeId, Arc<HostRoutes>>,
     /// The same hosts, the oldest members first.
     hosts_by_age: OrdMap<(u64, NodeName, NodeId), Arc<HostRoutes>>,
-    /// The positions of the routes with `near = true`, for the hosts that have some.
-    near_positions: OrdMap<NodeId, BTreeSet<usize>>,
+    /// The options of the routes, for the hosts that have some.
+    route_options: OrdMap<NodeId, HostOptions>,
     /// The number of routes that name each service.
     route_counts: OrdMap<String, usize>,
     instances: ServiceInstances,
@@ -45,6 +45,13 @@ pub struct ProxyState {
     is_on_one_machine: bool,
 }
 
+/// The options of the routes of one host, by their positions.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct HostOptions {
+    near: BTreeSet<usize>,
+    others: BTreeMap<usize, RouteOptions>,
+}
+
 /// The instances of one service.
 #[derive(Debug, PartialEq)]
 struct ProxiedService {
@@ -52,6 +59,7 @@ struct ProxiedService {
     near: Vec<Instance>,
     backups: Vec<Instance>,
     local: Vec<LocalInstance>,
+    layout: Layout,
 }
 
 impl ProxyState {
@@ -66,14 +74,18 @@ impl ProxyState {
         data
     }
 
-    /// The routes of the [data](Self::data) that prefer the nearest site, and their instances.
+    /// The routes of the [data](Self::data) that prefer the nearest site or have other options, and their instances.
     pub fn near_routes(&self) -> NearRoutes {
         let mut near = NearRoutes::default();
         let mut services = BTreeSet::new();
-        for (node, positions) in &self.near_positions {
+        for (node, options) in &self.route_options {
             let Some(host) = self.hosts.get(node) else { continue };
-            near.positions.insert(host.host.clone(), positions.clone());
-            services.extend(positions.iter().filter_map(|position| host.section.routes.get(*position)).map(|route| &route.service));
+            near.positions.insert(host.host.clone(), options.near.clone());
+            near.options.insert(host.host.clone(), options.others.clone());
+            services.extend(options.near.iter().filter_map(|position| host.section.routes.get(*position)).map(|route| &route.service));
+        }
+        for service in self.route_counts.keys().filter_map(|service| self.services.get(service)) {
+            near.layout.extend(&service.layout);
         }
         for service in services.into_iter().filter_map(|service| self.services.get(service)) {
             near.instances.extend_from_slice(&service.near);
@@ -113,15 +125,18 @@ impl ProxyState {
             instances.iter().map(|one| Instance { service: Arc::clone(&name), address: one.address, weight: one.weight }).collect()
         };
         let near = nearest(served.iter().copied(), |one| one.distance.clone());
-        // A request has two attempts, so it can reach a backup only after a single instance.
-        let backups = match near[..] {
-            [only] => nearest(served.iter().copied().filter(|one| one.distance > only.distance), |one| one.distance.clone()),
+        // A second try goes to another host, so it leaves the site only if that has a single one.
+        let backups = match near.first() {
+            Some(first) if near.iter().all(|one| one.host == first.host) => {
+                nearest(served.iter().copied().filter(|one| one.distance > first.distance), |one| one.distance.clone())
+            }
             _ => Vec::new(),
         };
         if served.is_empty() && local.is_empty() {
             self.services.remove(service);
         } else {
-            let proxied = ProxiedService { served: convert(&served), near: convert(&near), backups: convert(&backups), local };
+            let layout = Layout::of(&served);
+            let proxied = ProxiedService { served: convert(&served), near: convert(&near), backups: convert(&backups), local, layout };
             self.services.insert(service.to_owned(), Arc::new(proxied));
         }
     }
@@ -138,12 +153,12 @@ impl ProxyState {
 
     fn update_host(&mut self, view: &View, node: NodeId) {
         let last = self.hosts.get(&node);
-        let (mut host, near) = host_routes(view, node, last.map(|last| &last.section)).unzip();
+        let (mut host, options) = host_routes(view, node, last.map(|last| &last.section)).unzip();
         // The last valid routes keep their options.
         if host.as_ref().is_none_or(|host| host.error.is_none()) {
-            match near.filter(|near| !near.is_empty()) {
-                Some(near) => self.near_positions.insert(node, near),
-                None => self.near_positions.remove(&node),
+            match options.filter(|options| *options != HostOptions::default()) {
+                Some(options) => self.route_options.insert(node, options),
+                None => self.route_options.remove(&node),
             };
         }
         if host.as_ref() == last.map(|last| &**last) {
@@ -180,9 +195,9 @@ fn unusable_services(view: &View, node: NodeId) -> Option<String> {
         .then(|| format!("the services of {} get no requests, because it has no address; add `addresses` to its host file", host.name))
 }
 
-/// The routes of a host, and the positions of those with `near = true`. `None` if it has no routes for this proxy. If its section is
+/// The routes of a host, and their options. `None` if it has no routes for this proxy. If its section is
 /// invalid, the last valid one is still used.
-fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<(HostRoutes, BTreeSet<usize>)> {
+fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<(HostRoutes, HostOptions)> {
     // A host that is down keeps its routes. Otherwise, their requests would reach a wildcard, a shorter path or a conflicting route.
     let member = view.cluster_state.host(node)?;
     let config = &view.configs.get(&node).or_else(|| view.last_configs().get(&node))?.config;
@@ -190,12 +205,12 @@ fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Op
     if is_private_to_other_ship(view, member, config) {
         return None;
     }
-    let (section, near, error) = match HttpRoutes::decode(&section.body) {
-        Ok(routes) => (Arc::new(routes.section), routes.near, None),
-        Err(error) => (last.cloned().unwrap_or_default(), BTreeSet::new(), Some(error.to_string())),
+    let (section, options, error) = match HttpRoutes::decode(&section.body) {
+        Ok(routes) => (Arc::new(routes.section), HostOptions { near: routes.near, others: routes.options }, None),
+        Err(error) => (last.cloned().unwrap_or_default(), HostOptions::default(), Some(error.to_string())),
     };
     let host = HostRoutes { host: member.name.clone(), joined: member.first_joined.0, section, error };
-    (!host.section.routes.is_empty() || host.error.is_some()).then_some((host, near))
+    (!host.section.routes.is_empty() || host.error.is_some()).then_some((host, options))
 }
 
 /// Whether only its own ship can send requests to a host. Elsewhere, its routes would lack instances, or conflict with those of other ships.
