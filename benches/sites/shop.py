@@ -1,9 +1,9 @@
-"""The service `shop`: web servers that answer with their site, and a real nginx in front of them."""
+"""The service `shop`: web servers that answer with their site."""
 
 import socketserver
 import threading
 
-from harness import run, send, wait_until
+from harness import send
 from topology import Host
 
 PORT = 8080
@@ -40,23 +40,6 @@ class WebServer(socketserver.ThreadingTCPServer):
     def stop(self) -> None:
         self.shutdown()
         self.server_close()
-
-
-def add_proxy(host: Host) -> None:
-    """Starts nginx, and gives its role to a host that has not joined yet."""
-    folder = host.folder / "nginx"
-    (folder / "conf.d").mkdir(parents=True)
-    main_file = folder / "nginx.conf"
-    temporary = "".join(f"{kind}_temp_path {folder}/{kind};\n" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    main_file.write_text(
-        f"user root;\npid {folder}/nginx.pid;\nerror_log {folder}/error.log;\nevents {{}}\n"
-        f"http {{\naccess_log off;\n{temporary}include conf.d/*.conf;\n}}\n"
-    )
-    with host.entered():
-        run("nginx", "-e", folder / "error.log", "-c", main_file)
-    wait_until("nginx runs", (folder / "nginx.pid").exists)
-    host.roles.append("nginx")
-    host.settings |= {"nginx.direct": "true", "nginx.main_file": str(main_file), "nginx.config": f"{folder}/conf.d/hivemind.conf"}
 
 
 def answering_site(proxy: Host) -> str:

@@ -10,8 +10,9 @@ from functools import partial
 from pathlib import Path
 
 from harness import wait_until
+from harness.nginx import Nginx
 from harness.report import Figure, Figures, caught, report
-from shop import WebServer, add_proxy, answering_site
+from shop import WebServer, answering_site
 from topology import REGION, Company, Host, Site, addresses, in_parallel
 
 Options = argparse.Namespace
@@ -196,7 +197,7 @@ ROWS: dict[str, Callable[[Company, Options], Figures]] = {
 
 
 def all_figures(cluster: Company, options: Options) -> Figures:
-    add_proxy(cluster.oslo.dns)
+    Nginx(cluster.oslo.dns)
     cluster.start()
     for row in options.only:
         cluster.wait_until_connected()

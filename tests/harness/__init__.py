@@ -1,7 +1,8 @@
 """Real daemons for the system tests and benchmarks. It needs only Python's standard library, and `tests/harness/run` starts its users.
 
 A `Sandbox` owns a folder and programs. A `Node` is one daemon in it, on loopback or in a `Namespace`. A `Cluster` admits nodes.
-`harness.consul` adds Consul's port and real agents, `harness.links` slow links, and `harness.report` the figures of a benchmark.
+`harness.consul` adds Consul's port and real agents, `harness.nginx` a proxy, and `harness.links` slow links.
+`harness.report` prints the figures of a benchmark.
 """
 
 from .cluster import Cluster, three_voters

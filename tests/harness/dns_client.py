@@ -1,4 +1,4 @@
-"""One DNS query to a port on loopback (RFC 1035). It uses TCP, so the reply has all records."""
+"""One DNS query (RFC 1035)."""
 
 import io
 import socket
@@ -31,15 +31,35 @@ class Reply:
 
 
 def lookup(port: int, name: str, record_type: str = "A") -> Reply:
+    """Asks a port on loopback. It uses TCP, so the reply has all records."""
+    query = _query(name, record_type)
+    with socket.create_connection(("127.0.0.1", port), timeout=30) as client, client.makefile("rb") as reader:
+        client.sendall(len(query).to_bytes(2) + query)
+        data = reader.read(int.from_bytes(reader.read(2)))
+    if not data:
+        raise ConnectionError(f"the DNS server has closed the connection for {name}")
+    return _reply(query, data)
+
+
+def lookup_over_udp(address: str, port: int, name: str, timeout: float) -> Reply:
+    """Asks for the A records, with a single packet."""
+    query = _query(name, "A")
+    with socket.socket(type=socket.SOCK_DGRAM) as client:
+        client.settimeout(timeout)
+        client.connect((address, port))
+        client.send(query)
+        return _reply(query, client.recv(512))
+
+
+def _query(name: str, record_type: str) -> bytes:
     labels = [*name.removesuffix(".").encode().split(b"."), b""]
     query = struct.pack("!6H", 1, RECURSION_DESIRED, 1, 0, 0, 0)
     query += b"".join(bytes([len(label)]) + label for label in labels)
-    query += struct.pack("!2H", TYPES[record_type], CLASS_INTERNET)
-    with socket.create_connection(("127.0.0.1", port), timeout=30) as client, client.makefile("rb") as reader:
-        client.sendall(len(query).to_bytes(2) + query)
-        message = _Message(reader.read(int.from_bytes(reader.read(2))))
-    if not message.getvalue():
-        raise ConnectionError(f"the DNS server has closed the connection for {name}")
+    return query + struct.pack("!2H", TYPES[record_type], CLASS_INTERNET)
+
+
+def _reply(query: bytes, data: bytes) -> Reply:
+    message = _Message(data)
     _, flags, _, *counts = message.unpack("!6H")
     message.seek(len(query))
     sections = [[message.record() for _ in range(count)] for count in counts]

@@ -78,6 +78,15 @@ class Router(Namespace):
         self._numbers = iter(range(2, 255))
         self.sh("echo 1 > /proc/sys/net/ipv4/ip_forward", f"ip address add {self.address} dev lo")
 
+    def connect(self, other: "Router") -> None:
+        """Adds a cable between both networks. Unlike those of `links`, it has no delay, and needs no thread."""
+        self.sh(f"ip link add to{other._prefix} type veth peer name to{self._prefix} netns {other.path}")
+        for near, far in ((self, other), (other, self)):
+            near.sh(
+                f"ip link set to{far._prefix} up",
+                f"ip route add {far._prefix}.0/24 via {far.address} dev to{far._prefix} onlink",
+            )
+
     def add_machine(self) -> Namespace:
         """The addresses count up from PREFIX.2."""
         number = next(self._numbers)
