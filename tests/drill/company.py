@@ -1,0 +1,150 @@
+"""Starts the networks, machines and offices of a layout, with the commands and the narrow grants of the guides."""
+
+import itertools
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from harness import PROGRAMS, Cluster, Router, run, until
+from harness.links import Internet, Shape, Uplink
+
+from .application import Application
+from .layout import Host, Instance, Layout, Service, Site, Source
+from .machine import Machine
+from .office import Office
+from .record import Problem
+from .works import through_nginx
+
+AT_SEA = Shape(round_trip=0.2, bits_per_second=2_000_000)
+#: The label of the credential for rollouts.
+DEPLOYER = "deployer"
+
+
+class Company(Cluster):
+    def __init__(self, layout: Layout) -> None:
+        super().__init__()
+        # Real machines do not share a disk. Here, one slow sync would stall all daemons at once.
+        run("mount", "-t", "tmpfs", "company", self.folder)
+        self.callback(run, "umount", "--lazy", self.folder)
+        self.layout = layout
+        self.signing_key = self.folder / "signing-key"
+        self.routers: dict[Site, Router] = {}
+        self.machines: dict[Host, Machine] = {}
+        self.offices: list[Office] = []
+
+    def set_up(self) -> None:
+        self._build_networks()
+        public_key = run(PROGRAMS / "hivemind", "signing-key", "--signing-key-file", self.signing_key).strip()
+        for host in self.layout.hosts.values():
+            machine = Machine(self, self.layout, host, self.routers[host.site].add_machine())
+            machine.settings["commands.allow"] = f"shellcommand={public_key}"
+            self.machines[host] = machine
+
+        self.bootstrap([self.machines[host] for host in self.layout.voters])
+        self._create_credentials()
+        with ThreadPoolExecutor(3) as pool:
+            list(pool.map(self.install, [machine for host, machine in self.machines.items() if not host.is_voter]))
+        self.offices = [self._open_office(site, router) for site, router in self.routers.items()]
+        until(self.is_whole, 60)
+
+    def _build_networks(self) -> None:
+        uplinks = []
+        for number, site in enumerate(self.layout.sites.values(), start=1):
+            self.routers[site] = Router("192.168.1" if site.is_ship else f"10.{number}.0")
+            uplinks.append(Uplink(self.routers[site], f"10.{number}.0.1", AT_SEA if site.is_ship else Shape()))
+        Internet(uplinks).start()
+        # That internet is a thread. Between the data centres, each stall of this process would be a cut that no event has stated.
+        ashore = [router for site, router in self.routers.items() if not site.is_ship]
+        for first, second in itertools.combinations(ashore, 2):
+            first.connect(second)
+
+    def _create_credentials(self) -> None:
+        grants = {DEPLOYER: "write global/runs"}
+        for service in self.layout.services.values():
+            if service.source is Source.CONSUL:
+                grants[service.name] = f"register {service.name}"
+            elif service.source is Source.REGISTRY:
+                grants[service.name] = "write global/registry"
+        for label, grant in grants.items():
+            self.credential(label).touch(mode=0o600)
+            self.credential(label).write_text(self.administer("credential", "create", label, "--grant", grant))
+
+    def _open_office(self, site: Site, router: Router) -> Office:
+        office = Office(
+            site,
+            router.add_machine(),
+            self.layout.services_for(site),
+            host_names={machine.address: machine.name for machine in self.machines.values()},
+            dns_servers=[self.machines[host].address for host in self.layout.dns_servers_for(site)],
+            proxy=next((self.machines[host].address for host in self.layout.proxies if host.site == site), None),
+        )
+        office.start_resolver(self)
+        return office
+
+    def install(self, machine: Machine) -> None:
+        """Joins an empty machine, and starts and publishes its applications."""
+
+        def register() -> bool:
+            for instance in self.layout.instances_on(machine.host):
+                machine.register(instance, self.credential(instance.service.name))
+            return True
+
+        for application in machine.applications:
+            application.start()
+        self.admit(machine)
+        # A new member needs a moment to learn the credentials.
+        until(register)
+
+    def save_logs(self, target: Path) -> None:
+        for log in self.folder.glob("*.log"):
+            shutil.copy(log, target)
+        for host in self.layout.proxies:
+            shutil.copy(self.machines[host].nginx.log, target / f"{host.name}-nginx.log")
+
+    def credential(self, label: str) -> Path:
+        return self.folder / f"{label}-credential"
+
+    def administer(self, *command: object) -> str:
+        return self.founder.hivemind(*command, *self.as_admin)
+
+    def application(self, instance: Instance) -> Application:
+        return next(application for application in self.machines[instance.host].applications if application.instance == instance)
+
+    def reloads(self) -> dict[str, int]:
+        """Of each proxy, since its start."""
+        return {host.name: self.machines[host].nginx.reloads() for host in self.layout.proxies}
+
+    def problems(self, site: Site) -> list[Problem]:
+        """What the first running daemon tells an operator in this site."""
+        machines = [self.machines[host] for host in self.layout.hosts_for(site)]
+        for machine in machines:
+            if machine.program.is_running():
+                return [Problem(found["member"], found["kind"], found["message"]) for found in machine.api("problems")["problems"]]
+        raise ConnectionError(f"no daemon runs in {site.name}")
+
+    def is_whole(self) -> bool:
+        """Asserts that all hosts are members, and that all DNS servers and proxies serve all instances."""
+        reachable = {member["name"] for member in self.founder.api("members")["members"] if member["state"] == "reachable"}
+        assert reachable == set(self.layout.hosts), f"not reachable: {sorted(set(self.layout.hosts) - reachable)}"
+        assert self.is_healthy(), "a voter has no current copy"
+        for office in self.offices:
+            for service in office.services:
+                self._assert_in_dns(office, service)
+                if office.proxy and service.server_name:
+                    self._assert_in_nginx(office, service)
+        return True
+
+    def _assert_in_dns(self, office: Office, service: Service) -> None:
+        for server in self.layout.dns_servers_for(office.site):
+            hosts = office.hosts_at(list(self.machines[server].addresses_of(office.dns_name(service))))
+            assert hosts == set(service.hosts), f"{server.name} has {service.name} on {sorted(hosts)}"
+
+    def _assert_in_nginx(self, office: Office, service: Service) -> None:
+        missing = {instance.name for instance in self.layout.instances_of(service)}
+        with office.network.entered():
+            # nginx chooses at random.
+            for _ in range(10 * len(missing)):
+                missing.discard(through_nginx(office, service).answered_by)
+                if not missing:
+                    return
+        raise AssertionError(f"the proxy in {office.site.name} sends nothing to {sorted(missing)}")

@@ -1,0 +1,54 @@
+"""The terms in which an event states what it may cost. Any other failure is a violation."""
+
+from collections.abc import Callable
+
+from .layout import Instance, Site
+from .record import Cost, Loss, Record, Span
+
+#: The seconds for which unbound keeps an answer: its time to live, and the rest of that second.
+CACHED = 6
+#: The seconds from a failure until no client is led there: 4 to detect it, 4 more on a busy machine, and the cache.
+NOTICED = 8 + CACHED
+
+
+class Costs:
+    """Those of one round."""
+
+    def __init__(self, record: Record, now: Callable[[], float]) -> None:
+        self._record = record
+        self._now = now
+        self._open: list[Span] = []
+        self._reloads: list[int] = []
+
+    def failure_of(self, instances: list[Instance], site: Site | None = None) -> None:
+        """These stop working now, for all users or for those in one site. Requests to them may fail until that is noticed."""
+        self._record.costs.append(Cost(Loss.REQUESTS, instances, Span(self._now(), self._now() + NOTICED), site))
+        self.absence_of(instances, site)
+
+    def absence_of(self, instances: list[Instance], site: Site | None = None) -> None:
+        """These need not be served for the rest of the round. Each may cost a reload to leave, and one to return."""
+        span = Span(self._now())
+        self._open.append(span)
+        self._record.costs.append(Cost(Loss.INSTANCE, instances, span, site))
+        self.reloads_for(instances)
+
+    def silence_of(self, instances: list[Instance]) -> None:
+        """The daemons of these fall silent now. Most instances must then be served as soon as their service needs them."""
+        self.absence_of([instance for instance in instances if not instance.outlives_silence])
+        # An instance can leave twice: while enough others are heard, and later until it has a fresh result.
+        self.reloads_for([instance for instance in instances if instance.outlives_silence] * 2)
+
+    def reloads_for(self, instances: list[Instance]) -> None:
+        """Each of these may leave nginx once, and return."""
+        self.reloads(sum(2 for instance in instances if instance.service.server_name))
+
+    def reloads(self, count: int) -> None:
+        self._reloads.append(count)
+
+    def allowed_reloads(self) -> int:
+        """For each proxy."""
+        return sum(self._reloads)
+
+    def end_round(self) -> None:
+        for span in self._open:
+            span.end = self._now() + CACHED

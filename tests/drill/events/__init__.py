@@ -1,0 +1,26 @@
+"""All that can happen to the company."""
+
+from .applications import ApplicationCrashes, ApplicationFlaps, MachineDies
+from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart, ServiceDaemonsKilled, VotersLost
+from .event import Event
+from .network import LinkCut, UdpDropped
+from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
+
+EVENTS: list[type[Event]] = [
+    DaemonKilled,
+    DaemonPaused,
+    DaemonRestarted,
+    RollingRestart,
+    ServiceDaemonsKilled,
+    VotersLost,
+    UdpDropped,
+    LinkCut,
+    MachineDies,
+    ApplicationCrashes,
+    ApplicationFlaps,
+    ConflictingRoute,
+    Rollout,
+    BrokenRollout,
+    HostReplaced,
+    Rotation,
+]

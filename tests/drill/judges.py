@@ -1,0 +1,122 @@
+"""Each judge is a claim about a record, and yields its violations."""
+
+import itertools
+import re
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+from http import HTTPStatus
+
+from .layout import Service
+from .record import Loss, Note, Problem, Record, Request, Span
+
+#: An outage of this many seconds must be a problem.
+LASTING = 20
+#: Violations of one user are reported together, unless this many seconds lie between them.
+SAME_INCIDENT = 10
+
+
+def requests_succeed(record: Record) -> Iterator[Note]:
+    failed = [request for request in record.requests if request.outcome.error and not _is_stated_cost(record, request)]
+    return _incidents(failed)
+
+
+def requests_reach_no_other_service(record: Record) -> Iterator[Note]:
+    return _incidents([request for request in record.requests if is_astray(request)])
+
+
+def lasting_outages_are_problems(record: Record) -> Iterator[Note]:
+    for requests in _by_user(record.requests):
+        for has_failed, group in itertools.groupby(requests, lambda request: bool(request.outcome.error)):
+            series = list(group)
+            outage = Span(series[0].span.start, series[-1].span.start)
+            if not has_failed or outage.end - outage.start < LASTING:
+                continue
+            lists = [found for found in record.problem_lists if found.site == series[0].site and found.span.overlaps(outage)]
+            if not any(_explains(problem, series[0].service) for found in lists for problem in found.problems):
+                yield _describe(series)
+
+
+def no_problem_is_left(record: Record) -> Iterator[Note]:
+    if not record.final_problem_lists:
+        yield Note(0, "the problems could not be listed at the end")
+    left = {problem: found.span.end for found in record.final_problem_lists for problem in found.problems}
+    for problem, time in left.items():
+        yield Note(time, f"{problem.member}: {problem.kind}: {problem.message}")
+
+
+def reloads_are_bounded(record: Record) -> Iterator[Note]:
+    for reloads in record.reloads:
+        if reloads.count > reloads.allowed:
+            yield Note(reloads.time, f"{reloads.proxy} had {reloads.count} reloads in a round that may cost {reloads.allowed}")
+
+
+def commands_and_repairs_work(record: Record) -> Iterator[Note]:
+    return iter(record.errors)
+
+
+JUDGES: list[Callable[[Record], Iterator[Note]]] = [
+    requests_succeed,
+    requests_reach_no_other_service,
+    lasting_outages_are_problems,
+    no_problem_is_left,
+    reloads_are_bounded,
+    commands_and_repairs_work,
+]
+
+
+def violations(record: Record) -> list[Note]:
+    return [Note(note.time, f"VIOLATED {judge.__name__}: {note.text}") for judge in JUDGES for note in judge(record)]
+
+
+def is_astray(request: Request) -> bool:
+    answering_service = request.outcome.answered_by.partition("@")[0]
+    return answering_service not in ("", request.service.name) or not request.outcome.led_to.issubset(request.service.hosts)
+
+
+def _is_stated_cost(record: Record, request: Request) -> bool:
+    costs = [cost for cost in record.costs if cost.span.overlaps(request.span) and cost.site in (None, request.site)]
+
+    def hosts_with(loss: Loss) -> set[str]:
+        instances = [instance for cost in costs if cost.loss is loss for instance in cost.instances]
+        return {instance.host.name for instance in instances if instance.service == request.service}
+
+    # A route outlives its instances, so no event may cost this status.
+    if request.outcome.status == HTTPStatus.NOT_FOUND:
+        return False
+    if hosts_with(Loss.INSTANCE) == set(request.service.hosts):
+        return True
+    return bool(request.outcome.led_to) and request.outcome.led_to <= hosts_with(Loss.REQUESTS)
+
+
+def _explains(problem: Problem, service: Service) -> bool:
+    """Whether it names the service or one of its hosts. A node that is cut off from the voters can only report that."""
+    names = {problem.member, *re.findall(r"\w+", problem.message)}
+    return problem.kind == "no_quorum" or not names.isdisjoint([service.name, *service.hosts])
+
+
+def _by_user(requests: list[Request]) -> list[list[Request]]:
+    """A user does one work with one service, one request after the other."""
+    users = defaultdict(list)
+    for request in requests:
+        users[request.site, request.work, request.service].append(request)
+    return list(users.values())
+
+
+def _incidents(requests: list[Request]) -> Iterator[Note]:
+    for first, *others in _by_user(requests):
+        series = [first]
+        for request in others:
+            if request.span.start - series[-1].span.end > SAME_INCIDENT:
+                yield _describe(series)
+                series = []
+            series.append(request)
+        yield _describe(series)
+
+
+def _describe(series: list[Request]) -> Note:
+    first = series[0]
+    counts = Counter(str(request.outcome) for request in series)
+    outcomes = "; ".join(f"{count} x {outcome}" for outcome, count in counts.most_common(3))
+    return Note(
+        first.span.start, f"{first.work} for {first.service.name} in {first.site.name}, until {series[-1].span.end:.1f} s: {outcomes}"
+    )

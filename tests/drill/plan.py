@@ -1,0 +1,81 @@
+"""Which events happen. A plan is a list of rounds, and the events of a round happen at the same time."""
+
+import argparse
+import itertools
+import random
+import re
+from collections.abc import Iterator
+
+from .events import EVENTS
+from .events.event import Event
+from .layout import Layout
+
+Round = list[Event]
+
+#: An estimate of the seconds after a round until the company is whole again.
+RECOVERY = 8
+SHARE_OF_PAIRS = 0.7
+
+#: The run of CI. It is written out, so that a new kind of event displaces none of these.
+FIXED = [
+    "rolling-restart:all:30",
+    "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25",
+    "service-daemons-killed:web:12+application-crashes:blogs@spot1:16+link-cut:aurora:12",
+    "udp-dropped:all:18",
+]
+
+
+def draw(layout: Layout, seed: int, seconds: int) -> list[Round]:
+    """The plan depends only on the arguments. A longer one begins with the shorter one."""
+    generator = random.Random(seed)
+    events = _shuffled(layout, generator)
+    partners = _shuffled(layout, generator)
+    plan = []
+    while seconds > 0:
+        together = [next(events)]
+        if generator.random() < SHARE_OF_PAIRS:
+            candidates = itertools.islice(partners, len(EVENTS))
+            if partner := next(filter(together[0].fits_beside, candidates), None):
+                together.append(partner)
+        plan.append(together)
+        seconds -= max(event.seconds for event in together) + RECOVERY
+    return plan
+
+
+def _shuffled(layout: Layout, generator: random.Random) -> Iterator[Event]:
+    """Each kind comes once before any comes again."""
+    while True:
+        for kind in generator.sample(EVENTS, len(EVENTS)):
+            yield kind(layout, generator.choice(kind.subjects(layout)), generator.choice(kind.durations))
+
+
+def format_round(events: Round) -> str:
+    return "+".join(map(str, events))
+
+
+def parse_round(layout: Layout, text: str) -> Round:
+    events = [_parse_event(layout, part) for part in text.split("+")]
+    for first, second in itertools.combinations(events, 2):
+        if not first.fits_beside(second):
+            raise argparse.ArgumentTypeError(f"{first} and {second} cannot happen at once; give each a round of its own")
+    return events
+
+
+def _parse_event(layout: Layout, text: str) -> Event:
+    kinds = {kind.kind: kind for kind in EVENTS}
+    match text.split(":"):
+        case [kind, subject, seconds] if kind in kinds and seconds.isdecimal():
+            subjects = kinds[kind].subjects(layout)
+            if subject not in subjects:
+                raise argparse.ArgumentTypeError(f"{kind} cannot happen to `{subject}`; choose one of {', '.join(subjects)}")
+            return kinds[kind](layout, subject, int(seconds))
+    raise argparse.ArgumentTypeError(f"`{text}` is not an event; write KIND:SUBJECT:SECONDS with one of {', '.join(kinds)}")
+
+
+def parse_duration(text: str) -> int:
+    """In seconds."""
+    units = {"s": 1, "m": 60, "min": 60, "h": 3600}
+    found = re.fullmatch(r"([1-9]\d*) ?([a-z]+)", text)
+    if not found or found[2] not in units:
+        raise argparse.ArgumentTypeError(f"`{text}` is not a duration; write it like 90s, 2m or 1h")
+    return int(found[1]) * units[found[2]]

@@ -1,0 +1,109 @@
+"""What a trial has seen, and what its events may cost. Times are seconds since the start of the trial."""
+
+import math
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from .layout import Instance, Layout, Service, Site
+
+
+@dataclass
+class Span:
+    start: float
+    end: float = math.inf
+
+    def overlaps(self, other: "Span") -> bool:
+        return self.start <= other.end and other.start <= self.end
+
+
+@dataclass(frozen=True)
+class Outcome:
+    #: Empty after a success.
+    error: str = ""
+    #: The hosts to which DNS or nginx has led the client.
+    led_to: frozenset[str] = frozenset()
+    #: The name of the instance that has answered, if any.
+    answered_by: str = ""
+    #: That of the HTTP response, if there was one.
+    status: int | None = None
+
+    def __str__(self) -> str:
+        result = self.error or "success"
+        source = self.answered_by or ", ".join(sorted(self.led_to))
+        return f"{result} from {source}" if source else result
+
+
+@dataclass(frozen=True)
+class Request:
+    """A web request or a lookup."""
+
+    span: Span
+    work: str
+    site: Site
+    service: Service
+    outcome: Outcome
+
+
+class Loss(Enum):
+    #: Requests that are led to the instance may fail, because hivemind cannot know better yet.
+    REQUESTS = auto()
+    #: The instance need not be served. That excuses a failure only if it holds for all instances of the service.
+    INSTANCE = auto()
+
+
+@dataclass(frozen=True)
+class Cost:
+    loss: Loss
+    instances: list[Instance]
+    span: Span
+    #: It applies only to the users in this site. `None` means all.
+    site: Site | None = None
+
+
+@dataclass(frozen=True)
+class Problem:
+    member: str
+    kind: str
+    message: str
+
+
+@dataclass(frozen=True)
+class ProblemList:
+    """One look at `hivemind problems`."""
+
+    span: Span
+    site: Site
+    problems: list[Problem]
+
+
+@dataclass(frozen=True)
+class Reloads:
+    """Of one proxy, in one round."""
+
+    time: float
+    proxy: str
+    count: int
+    allowed: int
+
+
+@dataclass(frozen=True, order=True)
+class Note:
+    time: float
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.time:6.1f} s  {self.text}"
+
+
+@dataclass
+class Record:
+    layout: Layout
+    timeline: list[Note] = field(default_factory=list)
+    requests: list[Request] = field(default_factory=list)
+    costs: list[Cost] = field(default_factory=list)
+    reloads: list[Reloads] = field(default_factory=list)
+    problem_lists: list[ProblemList] = field(default_factory=list)
+    #: One for each site, after the last round.
+    final_problem_lists: list[ProblemList] = field(default_factory=list)
+    #: Commands that have failed, and rounds after which the company was not whole again.
+    errors: list[Note] = field(default_factory=list)

@@ -1,0 +1,94 @@
+"""Lets the rounds of a plan happen to a company while its users work, and records all that the judges need."""
+
+import contextlib
+import http.client
+import subprocess
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+from harness import until
+
+from .company import Company
+from .costs import Costs
+from .events.event import Event
+from .layout import Site
+from .plan import Round
+from .record import Note, ProblemList, Record, Reloads, Span
+from .users import Users
+
+# All in seconds.
+BETWEEN_REQUESTS = 0.7
+BETWEEN_PROBLEM_LISTS = 3
+#: The next event of a round meets a cluster that is still reacting to the previous one.
+BETWEEN_EVENTS = 2
+#: Longer than `longest_delay` of nginx, so that each reload counts for the round that has caused it.
+BETWEEN_ROUNDS = 2
+RECOVERY_LIMIT = 120
+
+
+class Trial:
+    def __init__(self, company: Company, show: Callable[[Note], None] = lambda _: None, pause: float = BETWEEN_REQUESTS) -> None:
+        self.record = Record(company.layout)
+        self._company = company
+        self._show = show
+        self._users = Users(self.record, company.offices, pause)
+        self._now = self._users.now
+
+    def run(self, plan: list[Round]) -> None:
+        with self._users:
+            for office in self._company.offices:
+                self._users.repeat(office, partial(self._watch_problems, office.site), BETWEEN_PROBLEM_LISTS)
+            try:
+                for events in plan:
+                    self._play(events)
+            except TimeoutError as error:
+                # The costs of further events would assume a whole company.
+                self.record.errors.append(Note(self._now(), f"the company is not whole again: {error}"))
+
+    def wait_for_problems_to_end(self) -> None:
+        def have_ended() -> bool:
+            self.record.final_problem_lists = [self._list_problems(office.site) for office in self._company.offices]
+            return not any(found.problems for found in self.record.final_problem_lists)
+
+        # A judge reports those that are left.
+        with contextlib.suppress(TimeoutError):
+            until(have_ended, RECOVERY_LIMIT)
+
+    def _play(self, events: Round) -> None:
+        costs = Costs(self.record, self._now)
+        reloads_before = self._company.reloads()
+        with ThreadPoolExecutor(len(events)) as pool:
+            running = [pool.submit(self._happen, event, costs, place * BETWEEN_EVENTS) for place, event in enumerate(events)]
+        for event in running:
+            event.result()
+        until(self._company.is_whole, RECOVERY_LIMIT)
+        costs.end_round()
+        self._note("all instances are served")
+        time.sleep(BETWEEN_ROUNDS)
+        for proxy, count in self._company.reloads().items():
+            self.record.reloads.append(Reloads(self._now(), proxy, count - reloads_before[proxy], costs.allowed_reloads()))
+
+    def _happen(self, event: Event, costs: Costs, delay: float) -> None:
+        time.sleep(delay)
+        self._note(f"{event} begins")
+        try:
+            event.happen(self._company, costs)
+        except (OSError, AssertionError, subprocess.SubprocessError) as error:
+            self.record.errors.append(Note(self._now(), f"{event}: {error}".strip()))
+        self._note(f"{event} ends")
+
+    def _watch_problems(self, site: Site) -> None:
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            self.record.problem_lists.append(self._list_problems(site))
+
+    def _list_problems(self, site: Site) -> ProblemList:
+        start = self._now()
+        problems = self._company.problems(site)
+        return ProblemList(Span(start, self._now()), site, problems)
+
+    def _note(self, text: str) -> None:
+        note = Note(self._now(), text)
+        self.record.timeline.append(note)
+        self._show(note)

@@ -1,0 +1,70 @@
+"""Repeats the works in the background, and records their outcomes."""
+
+import random
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
+from typing import Self
+
+from .layout import Service
+from .office import Office
+from .record import Record, Request, Span
+from .works import WORKS, Work
+
+MAX_THREADS = 1000
+
+
+class Users:
+    """Within this context, each office does each work with each of its services, about every `pause` seconds."""
+
+    def __init__(self, record: Record, offices: list[Office], pause: float) -> None:
+        self._record = record
+        self._offices = offices
+        self._pause = pause
+        self._start = time.monotonic()
+        self._is_over = threading.Event()
+        self._pool = ThreadPoolExecutor(MAX_THREADS)
+        self._loops: list[Future[None]] = []
+
+    def now(self) -> float:
+        return time.monotonic() - self._start
+
+    def __enter__(self) -> Self:
+        for office in self._offices:
+            for work in WORKS:
+                for service in work.services(office):
+                    self.repeat(office, partial(self._request, office, work, service), self._pause)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._is_over.set()
+        self._pool.shutdown()
+        # A loop that has crashed sees no failures, so it must fail the trial.
+        for loop in self._loops:
+            loop.result()
+
+    def repeat(self, office: Office, action: Callable[[], None], pause: float) -> None:
+        def loop() -> None:
+            with office.network.entered():
+                # With equal pauses, all loops would miss the same moments.
+                while not self._is_over.wait(pause * random.uniform(0.5, 1.5)):
+                    action()
+
+        assert len(self._loops) < MAX_THREADS
+        self._loops.append(self._pool.submit(loop))
+
+    def _request(self, office: Office, work: Work, service: Service) -> None:
+        start = self.now()
+        outcome = work.do(office, service)
+        self._record.requests.append(Request(Span(start, self.now()), work.name, office.site, service, outcome))
+
+
+def summary(requests: list[Request]) -> str:
+    """Counts the failures of each work, also those that an event may cost."""
+    parts = []
+    for work in WORKS:
+        if errors := [request.outcome.error for request in requests if request.work == work.name]:
+            parts.append(f"{sum(map(bool, errors))} of {len(errors)} {work.name}")
+    return ", ".join(parts) + " have failed"

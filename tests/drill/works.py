@@ -1,0 +1,94 @@
+"""What the users do all the time. Each request has a new connection, and the client never repeats it."""
+
+import contextlib
+import http.client
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from harness.dns_client import lookup_over_udp
+from harness.nginx import TRIED
+
+from .layout import Service
+from .office import DNS_PORT, RESOLVER_PORT, Office
+from .record import Outcome
+
+#: Users ask for this, below the path of the service.
+PAGE = "orders/"
+# In seconds. A resolver gets the default of glibc, because it may have to wait for a silent DNS server first.
+HTTP_TIMEOUT = 10
+RESOLVER_TIMEOUT = 5
+DNS_SERVER_TIMEOUT = 2
+
+DNS_ATTEMPTS = 2
+
+
+def through_nginx(office: Office, service: Service) -> Outcome:
+    assert office.proxy
+    return _get(office, service, office.proxy, 80)
+
+
+def through_dns(office: Office, service: Service) -> Outcome:
+    """Asks unbound, and connects only to the first address."""
+    try:
+        address = _resolve(["127.0.0.1"], RESOLVER_PORT, office.dns_name(service), RESOLVER_TIMEOUT)[0]
+    except LookupError as error:
+        return Outcome(str(error))
+    return replace(_get(office, service, address, service.port), led_to=office.hosts_at([address]))
+
+
+def lookup(office: Office, service: Service) -> Outcome:
+    """Asks the DNS servers themselves, so that no cache hides a short fault."""
+    try:
+        return Outcome(led_to=office.hosts_at(_resolve(office.dns_servers, DNS_PORT, office.dns_name(service), DNS_SERVER_TIMEOUT)))
+    except LookupError as error:
+        return Outcome(str(error))
+
+
+def _resolve(servers: list[str], port: int, name: str, timeout: float) -> list[str]:
+    """Like a stub resolver, it asks the next server after silence or SERVFAIL, and believes a denial."""
+    for server in servers * DNS_ATTEMPTS:
+        with contextlib.suppress(OSError):
+            reply = lookup_over_udp(server, port, name, timeout)
+            if reply.answers:
+                return [record.data for record in reply.answers]
+            if reply.status in ("NOERROR", "NXDOMAIN"):
+                raise LookupError(f"no address ({reply.status})")
+    raise LookupError("no DNS server answers")
+
+
+def _get(office: Office, service: Service, address: str, port: int) -> Outcome:
+    try:
+        with contextlib.closing(http.client.HTTPConnection(address, port, timeout=HTTP_TIMEOUT)) as connection:
+            connection.request("GET", service.path + PAGE, headers={"Host": service.server_name.replace("*", "anna")})
+            response = connection.getresponse()
+            body = response.read().decode()
+    except (OSError, http.client.HTTPException) as error:
+        return Outcome(type(error).__name__)
+    return Outcome(
+        error="" if response.status == 200 else f"status {response.status}",
+        status=response.status,
+        led_to=office.hosts_at(re.findall(r"([\d.]+):\d+", response.getheader(TRIED, ""))),
+        # The pages of nginx itself name no instance.
+        answered_by=body if "@" in body else "",
+    )
+
+
+@dataclass(frozen=True)
+class Work:
+    name: str
+    #: It runs in the network of the office.
+    do: Callable[[Office, Service], Outcome]
+    needs_route: bool = False
+
+    def services(self, office: Office) -> list[Service]:
+        if self.needs_route:
+            return [service for service in office.services if office.proxy and service.server_name]
+        return office.services
+
+
+WORKS = [
+    Work("requests through nginx", through_nginx, needs_route=True),
+    Work("requests through DNS", through_dns),
+    Work("lookups", lookup),
+]
