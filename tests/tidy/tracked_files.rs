@@ -25,7 +25,8 @@ impl File {
 
     /// Whether the file contains only test code: it is in a `tests` folder, or is named `tests.rs` or `fixture.rs`.
     pub(crate) fn is_test(&self) -> bool {
-        self.path.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "fixture.rs" | "released_format.rs" | "sampler.rs"))
+        self.path.starts_with("hivemind-core/types/src/testing/")
+            || self.path.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "fixture.rs"))
     }
 
     /// Returns a finding for each line of `text` that `is_bad` selects.

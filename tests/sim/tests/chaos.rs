@@ -10,8 +10,7 @@ use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::incidents::{Incident, IncidentCounts};
 use hivemind_sim::parallel_runs::run_all;
 use hivemind_sim::scenario::{RunResult, Scenario, SimRunOptions, run};
-
-use crate::seeds::{seeds, share};
+use hivemind_types::testing::seeds::{seeds, share};
 
 /// Seeds of `chaos`.
 const SEEDS: u64 = 100;

@@ -1,6 +1,7 @@
 //! Short chaos runs without an injected bug have no violation, although the checkers had enough to check.
 
-use crate::seeds::{seeds, share};
+use hivemind_types::testing::seeds::{seeds, share};
+
 use crate::short_chaos::{self, ShortChaos};
 
 const SEEDS: u64 = 12;

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
-use crate::seeds::share;
+use hivemind_types::testing::seeds::share;
 
 fn sim(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_hivemind-sim")).args(args).output().expect("the binary runs")

@@ -7,7 +7,6 @@ mod cluster;
 mod injected_bugs;
 mod many_nodes;
 mod public_outages;
-mod seeds;
 mod short_chaos;
 
 /// Simulations take a sixth less time than with the allocator of glibc.

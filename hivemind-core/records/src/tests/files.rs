@@ -5,6 +5,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::time::Duration;
 
 use hivemind_types::testing::Format;
+use hivemind_types::testing::seeds::share;
 use hivemind_types::time::Time;
 use proptest::prelude::*;
 
@@ -250,7 +251,7 @@ fn map_step() -> impl Strategy<Value = MapStep> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+    #![proptest_config(ProptestConfig::with_cases(share(24) as u32))]
 
     #[test]
     fn a_map_behaves_like_one_in_memory(steps in proptest::collection::vec((map_step(), 0..400_u16), 1..40)) {

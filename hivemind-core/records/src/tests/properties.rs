@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 
+use hivemind_types::testing::seeds::share;
+
 use super::*;
 
 const TABLE: &str = DEFAULT_TABLE;
@@ -440,7 +442,7 @@ impl Comparison {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(128))]
+    #![proptest_config(ProptestConfig::with_cases(share(128) as u32))]
 
     #[test]
     fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..100), filter in ">|a|b eu") {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hivemind_types::ids::NodeId;
 use hivemind_types::rng::Rng;
+use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Time;
 
 use super::*;
@@ -148,7 +149,7 @@ fn damage(test: &mut TestRegion, files: &[FileId], rng: &mut Rng) {
 
 #[test]
 fn a_sole_voter_derives_its_damaged_indexes_from_the_records() {
-    for mut rng in (0..SEEDS).map(Rng::new) {
+    for mut rng in seeds(SEEDS).map(Rng::new) {
         let [mut damaged, mut intact] = voters();
         work(&mut [&mut damaged, &mut intact], 200, &mut rng);
         let files = damaged.files_of(1..5);
@@ -161,7 +162,7 @@ fn a_sole_voter_derives_its_damaged_indexes_from_the_records() {
 
 #[test]
 fn a_voter_whose_files_are_all_damaged_gets_whole_from_another_one() {
-    for mut rng in (0..SEEDS).map(Rng::new) {
+    for mut rng in seeds(SEEDS).map(Rng::new) {
         let [mut damaged, mut intact] = voters();
         work(&mut [&mut damaged, &mut intact], 200, &mut rng);
         let files = damaged.files_of(0..5);
@@ -173,7 +174,7 @@ fn a_voter_whose_files_are_all_damaged_gets_whole_from_another_one() {
 
 #[test]
 fn a_voter_that_is_behind_brings_no_removed_record_back() {
-    for mut rng in (0..SEEDS).map(Rng::new) {
+    for mut rng in seeds(SEEDS).map(Rng::new) {
         let [mut damaged, mut behind, mut intact] = voters();
         work(&mut [&mut damaged, &mut behind, &mut intact], 150, &mut rng);
         work(&mut [&mut damaged, &mut intact], 50, &mut rng);

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use hivemind_types::testing::seeds::{seeds, share};
+
 use super::network::{Network, V1, key_of, request, signed};
 use crate::ids::{NodeId, ProposalId};
 use crate::keys::hash;
@@ -12,10 +14,10 @@ use crate::wire::command::Outcome;
 /// Counts the faults and outcomes of a run, so that a test can check that they occurred.
 #[derive(Default, Debug, PartialEq, Eq)]
 struct ChaosStats {
-    crashes: u32,
-    splits: u32,
-    committed: u32,
-    unknown: u32,
+    crashes: u64,
+    splits: u64,
+    committed: u64,
+    unknown: u64,
     leaders: u64,
 }
 
@@ -107,7 +109,7 @@ fn collect(net: &Network, proposed: &mut Vec<(ProposalId, u64)>, acknowledged: &
 #[test]
 fn acknowledged_commands_survive_faults() {
     let mut all = ChaosStats::default();
-    for seed in 0..24 {
+    for seed in seeds(24) {
         let (_, stats) = chaos(seed, if seed % 2 == 0 { 3 } else { 5 });
         all.crashes += stats.crashes;
         all.splits += stats.splits;
@@ -116,7 +118,11 @@ fn acknowledged_commands_survive_faults() {
         all.leaders += stats.leaders;
     }
     assert!(
-        all.crashes > 50 && all.splits > 50 && all.committed > 200 && all.unknown > 5 && all.leaders > 60,
+        all.crashes > share(50)
+            && all.splits > share(50)
+            && all.committed > share(200)
+            && all.unknown > share(5)
+            && all.leaders > share(60),
         "there were too few faults: {all:?}"
     );
 }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use hivemind_types::testing::seeds::seeds;
+
 use super::network::{Network, V1, V2, V3, request, signed};
 use crate::ids::{GroupId, Index, NodeId};
 use crate::message;
@@ -29,7 +31,7 @@ fn the_only_voter_becomes_the_leader_immediately() {
 
 #[test]
 fn a_crashed_leader_is_replaced_in_about_a_second() {
-    for seed in 0..40 {
+    for seed in seeds(40) {
         let mut net = Network::of_voters(seed, 3);
         net.crash(V1);
         let took = net

@@ -6,6 +6,8 @@ use bytes::Bytes;
 use protobuf::Message as _;
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType, Snapshot};
 
+use hivemind_types::testing::seeds::seeds;
+
 use super::network::{self, Network, V1, V2, V3, key_of, request, signed};
 use crate::fixture::FakeKeys;
 use crate::frame::STREAM_LIMIT;
@@ -98,7 +100,7 @@ fn wrap(message: &Message) -> message::ControlMessage {
 
 #[test]
 fn random_messages_from_a_voter_never_panic() {
-    for seed in 0..12 {
+    for seed in seeds(12) {
         let mut net = Network::of_voters(seed, 3);
         // v2 may stop the group or prevent agreement, but it must not cause a panic.
         net.node_mut(V2).is_malicious = true;
@@ -116,7 +118,7 @@ fn random_messages_from_a_voter_never_panic() {
 
 #[test]
 fn altered_messages_never_panic() {
-    for seed in 0..12 {
+    for seed in seeds(12) {
         let mut net = Network::of_voters(seed, 3);
         net.node_mut(V2).is_malicious = true;
         let mut rng = Rng::new(seed);

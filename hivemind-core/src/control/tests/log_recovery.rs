@@ -6,6 +6,8 @@ use bytes::Bytes;
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState};
 
+use hivemind_types::testing::seeds::seeds;
+
 use super::network::{Network, V1, V2, V3, key_of, request, signed};
 use crate::control::{ControlPlane, RecoverError};
 use crate::fixture::TestContext;
@@ -44,7 +46,7 @@ fn error(log: &RecoveredRaftLog) -> RecoverError {
 
 #[test]
 fn acknowledged_commands_survive_a_restart_of_all_voters() {
-    for seed in 0..10 {
+    for seed in seeds(10) {
         let mut net = Network::of_voters(seed, 3);
         for nonce in 1..=5 {
             assert!(matches!(net.propose_and_wait(V1, signed(request(&format!("a{nonce}"), nonce))), Outcome::Committed { .. }));

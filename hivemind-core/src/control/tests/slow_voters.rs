@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use hivemind_types::testing::seeds::seeds;
+
 use super::network::{Network, V1, V2, V3, V4, request, signed};
 use crate::control::VoterProblem;
 use crate::ids::NodeId;
@@ -177,7 +179,7 @@ fn the_replicated_state_has_a_maximum_size() {
 
 #[test]
 fn a_leader_is_elected_although_all_disks_are_slow() {
-    for seed in 0..8 {
+    for seed in seeds(8) {
         let mut settings = Settings::default();
         settings.control.voters = 3;
         let mut net = Network::of(seed, 3, settings);

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use hivemind_types::testing::seeds::{seeds, share};
+
 use super::network::{CREATED, NEIGHBORHOOD, Network, id, ms, secs};
 use crate::ids::{Index, NeighborhoodId, NodeId};
 use crate::membership::Output;
@@ -13,6 +15,7 @@ fn percentile(sorted: &[Duration], percent: usize) -> Duration {
 
 #[test]
 fn three_members_report_a_crash_in_time() {
+    // A 99th percentile needs all of its seeds.
     let seeds = from_env("SWIM_SEEDS", 100);
     let mut times: Vec<Duration> = (0..seeds)
         .map(|seed| {
@@ -62,7 +65,7 @@ fn from_env(name: &str, default: u64) -> u64 {
 #[test]
 fn a_node_that_pauses_causes_no_reports_about_others() {
     let (mut pauses, mut failures) = (0, 0);
-    for seed in 0..4 {
+    for seed in seeds(4) {
         let mut net = Network::new(48, seed);
         net.loss_ppm = 10_000;
         net.run(secs(5));
@@ -79,7 +82,7 @@ fn a_node_that_pauses_causes_no_reports_about_others() {
         assert!(all_reachable, "seed {seed}: a member is still unreachable");
     }
     println!("a node paused {pauses} times for 2 to 7 s: {failures} failed direct probes, of it and by it");
-    assert_eq!(pauses, 80);
+    assert_eq!(pauses, 20 * share(4));
 }
 
 #[test]
@@ -141,7 +144,7 @@ fn a_single_broken_link_leaves_both_ends_reachable() {
 
 #[test]
 fn a_restarted_node_is_probed_again_at_once() {
-    for seed in 0..20 {
+    for seed in seeds(20) {
         let mut net = Network::new(48, seed);
         net.loss_ppm = 10_000;
         net.run(secs(5));
@@ -274,7 +277,7 @@ fn entering_another_neighborhood_forgets_former_neighbors() {
 
 #[test]
 fn a_pause_of_two_seconds_is_no_failure_even_with_a_cut_link() {
-    for seed in 0..20 {
+    for seed in seeds(20) {
         let mut net = Network::new(8, seed);
         net.run(secs(5) + ms(seed * 43));
         net.partition(&[id(7)], &[id(8)]);

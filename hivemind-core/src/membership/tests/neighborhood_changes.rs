@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use hivemind_types::testing::seeds::seeds;
+
 use super::busy_members::reports;
 use super::neighborhoods::cluster_state_with;
 use super::network::{CREATED, NEIGHBORHOOD, Network, id, ms, secs};
@@ -38,7 +40,7 @@ fn split_all(net: &mut Network, after: &ClusterState, max: Duration) {
 
 #[test]
 fn a_split_reports_no_live_node_as_failed() {
-    for seed in 0..10 {
+    for seed in seeds(10) {
         let (mut net, after) = before_and_after(seed);
         net.loss_ppm = 10_000;
         net.run(secs(5));
@@ -79,7 +81,7 @@ fn a_node_that_applies_a_split_late_gets_answers_in_the_former_neighborhood() {
 
 #[test]
 fn a_crash_during_a_split_is_found_in_time() {
-    for seed in 0..20 {
+    for seed in seeds(20) {
         let (mut net, after) = before_and_after(seed);
         net.loss_ppm = 10_000;
         net.run(secs(5) + ms(seed * 91 % 1_000));

@@ -5,6 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use foca::{Header, Member, Message as Swim, State};
 
+use hivemind_types::testing::seeds::{seeds, share};
+
 use super::network::{CREATED, NEIGHBORHOOD, Network, id};
 use crate::context::DropReason;
 use crate::frame::{DATAGRAM_LIMIT, Frame, Header as FrameHeader, LeaderHeartbeat};
@@ -134,7 +136,7 @@ fn mutate(rng: &mut Rng, message: &mut Message) {
 fn members_recover_from_damaged_packets() {
     let mut frames = 0;
     let mut dropped_frames = 0;
-    for seed in 0..8 {
+    for seed in seeds(8) {
         let mut net = Network::new(24, seed);
         net.run(Duration::from_secs(3));
         net.ids().into_iter().for_each(|node| net.node_mut(node).mutate = Some(mutate));
@@ -162,7 +164,7 @@ fn members_recover_from_damaged_packets() {
         }
     }
     println!("{frames} frames with damaged packets, {dropped_frames} of them dropped");
-    assert!(frames > 100_000 && dropped_frames > 10_000, "{frames} {dropped_frames}");
+    assert!(frames > share(100_000) && dropped_frames > share(10_000), "{frames} {dropped_frames}");
 }
 
 /// Node 1 handles `packet` from `from`. Returns the result, and whether it sent anything.

@@ -4,6 +4,7 @@
 pub mod fixture;
 mod released_format;
 mod sampler;
+pub mod seeds;
 
 pub use released_format::Format;
 pub use sampler::Sampler;

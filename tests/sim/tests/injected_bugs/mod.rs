@@ -17,8 +17,8 @@ use hivemind_sim::repeating_clients::RepeatingClients;
 use hivemind_sim::scenario::{FileFlaw, Scenario, SimRunOptions, run_with, run_with_file_flaw};
 use hivemind_sim::session_holders::{Flaw, SessionHolders};
 use hivemind_sim::world::World;
+use hivemind_types::testing::seeds::{seeds, share};
 
-use crate::seeds::{seeds, share};
 use crate::short_chaos::{self, ShortChaos};
 use key_clients::KeyClients;
 

@@ -5,11 +5,11 @@
 use std::ops::Range;
 
 /// The seeds for this run, out of `0..all`.
-pub(crate) fn seeds(all: u64) -> Range<u64> {
+pub fn seeds(all: u64) -> Range<u64> {
     0..share(all)
 }
 
 /// The part of a sum over all seeds that belongs to the seeds of this run.
-pub(crate) fn share(sum: u64) -> u64 {
+pub fn share(sum: u64) -> u64 {
     if std::env::var_os("LONG_TESTS").is_some() { sum } else { sum.div_ceil(3) }
 }
