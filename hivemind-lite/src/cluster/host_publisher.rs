@@ -12,6 +12,8 @@ use crate::roles::{HostChecker, HostDefinition};
 pub(super) struct HostPublisher {
     node: NodeHandle,
     checker: HostChecker,
+    /// Whether the host is drained, as the checker knows it.
+    is_drained: bool,
     /// The current call to `publish`. There is at most one.
     publishing: JoinSet<Result<Seq, NodePublishError>>,
 }
@@ -20,7 +22,7 @@ impl HostPublisher {
     pub(super) fn start(node: NodeHandle, host: HostDefinition) -> Self {
         let reporting = node.clone();
         let problems = ProblemReporter::new(move |problems| reporting.replace_problems(ProblemKind::Role, "health checks", problems));
-        HostPublisher { node, checker: HostChecker::new(host, problems), publishing: JoinSet::new() }
+        HostPublisher { node, checker: HostChecker::new(host, problems), is_drained: false, publishing: JoinSet::new() }
     }
 
     /// Continues with a new version of the host file.
@@ -34,7 +36,14 @@ impl HostPublisher {
             if let Some(result) = self.publishing.join_next().await {
                 return result;
             }
-            let sections = self.checker.next_sections().await;
+            let sections = tokio::select! {
+                sections = self.checker.next_sections() => sections,
+                Some(_) = self.node.wait_for_view(|view| view.member(view.node).is_some_and(|own| own.is_drained != self.is_drained)) => {
+                    self.is_drained = !self.is_drained;
+                    self.checker.set_drained(self.is_drained);
+                    continue;
+                }
+            };
             let node = self.node.clone();
             // Not supervised: the caller reports its result, or its panic.
             self.publishing.spawn(async move { node.publish(sections).await });

@@ -94,7 +94,7 @@ impl Host {
             node.checks.clear();
         }
         for instance in catalog.into_iter().flat_map(CatalogHost::instances).filter(|instance| !instance.is_withheld()) {
-            host.add(instance);
+            host.add(instance, member.is_some_and(|member| member.is_drained));
         }
         if let Some(member) = member.filter(|member| member.is_drained) {
             let reason = member.drain_reason.as_ref().map_or("", |reason| reason.as_str());
@@ -116,9 +116,14 @@ impl Host {
         Some(host)
     }
 
-    fn add(&mut self, CatalogInstance { entry, id, .. }: CatalogInstance<'_>) {
+    fn add(&mut self, CatalogInstance { entry, id, health, .. }: CatalogInstance<'_>, is_host_drained: bool) {
+        // Clients of Consul choose only by the checks, so these must not pass with the results of a former process.
+        let is_outdated = entry.awaits_check && !is_host_drained && health.is_some_and(|health| health.status != HealthStatus::Failing);
         let mut entry = entry.clone();
-        for (mut check_id, check) in std::mem::take(&mut entry.checks) {
+        for (mut check_id, mut check) in std::mem::take(&mut entry.checks) {
+            if is_outdated {
+                check.health = Health { status: HealthStatus::Failing, output: String::new() };
+            }
             // A client can choose the id of a check in a host file. Neither result may hide the other.
             while self.checks.contains_key(&check_id) {
                 check_id.push('+');

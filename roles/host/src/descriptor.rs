@@ -1,6 +1,5 @@
 //! The role `host` for programs: its settings, and the half that watches the folder of host files and publishes their content.
 
-use std::future::pending;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -17,7 +16,7 @@ use crate::file::HostFileRules;
 use crate::folder_change::FolderUpdate;
 use crate::merged_files::MergedHost;
 use crate::publisher::{self, HostSettings, Publisher};
-use crate::role::HostRole;
+use crate::role::{CheckedHostRole, HostRole};
 use crate::services::{RegisteredFile, read_last_valid};
 use crate::watch::{FolderWatch, WatchError};
 
@@ -53,7 +52,8 @@ pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledR
 }
 
 fn install(settings: HostSettings) -> InstalledRole {
-    (HostRole, HostFolder { settings, running: None, inotify_error: None, registry: None }).into()
+    (CheckedHostRole, HostFolder { settings, is_drained: watch::Sender::new(false), running: None, inotify_error: None, registry: None })
+        .into()
 }
 
 /// What host files may contain, according to the settings of the role.
@@ -75,14 +75,15 @@ type InotifyError = watch::Receiver<Option<String>>;
 struct HostFolder {
     settings: HostSettings,
     /// The task that publishes changes, and the sender that stops it when it is dropped.
-    running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
+    running: Option<(watch::Sender<()>, JoinHandle<()>)>,
+    is_drained: watch::Sender<bool>,
     /// Why inotify is not available, if so. `None` before the start.
     inotify_error: Option<watch::Receiver<InotifyError>>,
     /// Changes the services on request. `None` before the start, and if the node has no data folder.
     registry: Option<Arc<ServiceRegistry>>,
 }
 
-impl Apply<()> for HostFolder {
+impl Apply<Option<bool>> for HostFolder {
     type Error = WatchError;
 
     async fn start(&mut self, node: RoleContext) -> Result<(), WatchError> {
@@ -92,21 +93,18 @@ impl Apply<()> for HostFolder {
         let registry = node.data_dir.is_some().then(|| Arc::new(registry));
         let settings = self.settings.clone();
         let (inotify_error, current_inotify_error) = watch::channel(watch::channel(None).1);
-        let mut publisher = RoleTask { node, settings, requests, inotify_error, sources, watch: None };
+        let (stop, stop_signal) = watch::channel(());
+        let (starting, started) = oneshot::channel();
+        let is_drained = self.is_drained.subscribe();
+        let mut publisher =
+            RoleTask { node, settings, requests, is_drained, starting: Some(starting), inotify_error, sources, watch: None };
         publisher.watch = Some(publisher.start_watch().await?);
         self.registry = registry;
         self.inotify_error = Some(current_inotify_error);
-        let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(async move {
             let mut supervisor = publisher.sources.supervisor("publishes the host files");
-            let supervised = async {
-                while supervisor.must_restart(publisher.run(), pending::<()>()).await {
-                    publisher.watch = None;
-                }
-            };
-            tokio::select! {
-                () = supervised => {}
-                _ = stopped => {}
+            while supervisor.must_restart(publisher.run(&stop_signal), stopped(&stop_signal)).await {
+                publisher.watch = None;
             }
             drop(publisher.requests);
             if let Some((watch, _)) = publisher.watch {
@@ -114,11 +112,16 @@ impl Apply<()> for HostFolder {
             }
         });
         self.running = Some((stop, task));
+        // The node starts after this. It must not return to the cluster with the results in the config on its disk.
+        let _ = started.await;
         Ok(())
     }
 
-    /// Has nothing to apply, but reports that inotify is not available. The node calls this again until it is.
-    async fn apply(&mut self, _desired: Arc<()>) -> Result<(), WatchError> {
+    /// Passes a drain of the host on, and reports that inotify is not available. The node calls this again until it is.
+    async fn apply(&mut self, is_drained: Arc<Option<bool>>) -> Result<(), WatchError> {
+        if let Some(is_drained) = *is_drained {
+            self.is_drained.send_replace(is_drained);
+        }
         match self.inotify_error.as_ref().and_then(|watch| watch.borrow().borrow().clone()) {
             Some(reason) => Err(WatchError::NoInotify { folder: self.settings.folder.clone(), reason }),
             None => Ok(()),
@@ -149,11 +152,15 @@ impl Apply<()> for HostFolder {
     }
 }
 
-/// The task of a started role. After a failure, it continues with the files, as after a restart of the node.
+/// The task of a started role. After a failure, it continues with the files, as after a crash of the node.
 struct RoleTask {
     node: RoleContext,
     settings: HostSettings,
     requests: mpsc::Receiver<publisher::Request>,
+    /// It never reads a value, so each of its clones begins with the current one.
+    is_drained: watch::Receiver<bool>,
+    /// Dropped when the task is ready to publish.
+    starting: Option<oneshot::Sender<()>>,
     inotify_error: watch::Sender<InotifyError>,
     sources: ProblemSources,
     /// The watch, and what it found first. `None` after a failure.
@@ -180,13 +187,25 @@ impl RoleTask {
         Ok((watch, first))
     }
 
-    /// Publishes changes, and carries out requests. Returns only if the watch fails.
-    async fn run(&mut self) {
+    /// Publishes changes, and carries out requests. Returns if the watch fails, or when the role stops.
+    async fn run(&mut self, stop_signal: &watch::Receiver<()>) {
+        let starting = self.starting.take();
         if self.watch.is_none() {
             self.watch = self.start_watch().await.ok();
         }
         let Some((watch, first)) = &mut self.watch else { return };
-        let publisher = Publisher::new(&self.node, &self.settings, watch, self.sources.clone());
-        publisher.run(std::mem::take(first), &mut self.requests).await;
+        let mut publisher = Publisher::new(&self.node, &self.settings, watch, self.sources.clone());
+        publisher.start(std::mem::take(first)).await;
+        drop(starting);
+        tokio::select! {
+            () = publisher.run(&mut self.requests, self.is_drained.clone()) => {}
+            () = stopped(stop_signal) => publisher.stop().await,
+        }
     }
+}
+
+/// Waits until the sender is dropped.
+async fn stopped(signal: &watch::Receiver<()>) {
+    let mut signal = signal.clone();
+    while signal.changed().await.is_ok() {}
 }

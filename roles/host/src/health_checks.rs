@@ -1,4 +1,7 @@
 //! The results of all health checks of this host, and when they are published.
+//!
+//! A result counts only for the process that it saw. If an instance may have a new one, its results are discarded, and its checks are *awaited*
+//! until each has a new result. An awaited check is published as failing, but is not a problem.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,12 +9,13 @@ use std::time::Duration;
 use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey};
 use hivemind_sections::{Health, HealthStatus, ServiceSelector};
 use hivemind_supervisor::ProblemSources;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::file::ServiceDefinitions;
-use crate::probe_task::{ProbeTask, Results};
+use crate::flapping::{FlapDetector, SavedHistory};
+use crate::probe_task::{ProbeTask, Results, RunningProbe, Start};
 
 /// A change of health is published at once. Further changes within this time after it are published together.
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
@@ -19,7 +23,11 @@ const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
 /// A new reason alone, such as another error message of a check that already failed, is published at most this often.
 const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
 
+/// Most awaited results arrive within this time. Readers then see one change instead of two, or none.
+const QUICK_RESULTS: Duration = Duration::from_millis(200);
+
 const NO_REPORT: &str = "no report yet";
+const AWAITED: &str = "no result since the resume or restart";
 
 /// What a service has said about itself.
 #[derive(Clone, Debug)]
@@ -37,10 +45,22 @@ struct Failure {
     output: String,
 }
 
+/// What the next process needs to publish the same health.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct SavedChecks {
+    pub(crate) results: Vec<(CheckKey, Health)>,
+    awaited: Vec<CheckKey>,
+    flaps: Vec<SavedHistory>,
+    is_host_drained: bool,
+}
+
 /// The running health checks and their results.
 pub(crate) struct HealthChecks {
-    /// Each set has one task, which ends with it.
-    probes: BTreeMap<CheckKey, (ProbeTask, JoinSet<()>)>,
+    probes: BTreeMap<CheckKey, RunningProbe>,
+    /// Since when each check is awaited. It has no accepted result.
+    awaited: BTreeMap<CheckKey, Instant>,
+    is_host_drained: bool,
+    flaps: FlapDetector,
     /// When each valid report expires, and its lifetime.
     expiries: BTreeMap<CheckKey, (Instant, Duration)>,
     latest: watch::Sender<Results>,
@@ -64,8 +84,8 @@ fn expired(lifetime: Duration) -> Health {
     failing(format!("no report within {} s", lifetime.as_secs_f64()))
 }
 
-fn result_in(results: &Results, key: &CheckKey, check: &CheckSpec) -> Option<Health> {
-    results.get(key).cloned().or(check.first_status.map(|status| Health { status, output: String::new() }))
+fn is_failing(health: &Health) -> bool {
+    health.status == HealthStatus::Failing
 }
 
 fn by_key(entries: &[ServiceEntry]) -> BTreeMap<ServiceKey, &ServiceEntry> {
@@ -77,6 +97,9 @@ impl HealthChecks {
         let (latest, changes) = watch::channel(Results::new());
         HealthChecks {
             probes: BTreeMap::new(),
+            awaited: BTreeMap::new(),
+            is_host_drained: false,
+            flaps: FlapDetector::default(),
             expiries: BTreeMap::new(),
             latest,
             changes,
@@ -101,7 +124,8 @@ impl HealthChecks {
                 wanted.insert(key, ProbeTask::new(check, service.map(|entry| ServiceSelector::from(*entry))));
             }
         }
-        self.probes.retain(|key, (running, _)| wanted.get(key) == Some(running));
+        self.probes.retain(|key, running| wanted.get(key) == Some(&running.task));
+        self.awaited.retain(|key, _| wanted.contains_key(key) || waiting.contains_key(key));
         let stays = |key: &CheckKey| self.probes.contains_key(key) || waiting.contains_key(key);
         self.latest.send_modify(|results| results.retain(|key, _| stays(key)));
         self.accepted.retain(|key, _| stays(key));
@@ -111,17 +135,101 @@ impl HealthChecks {
             self.set_report(key, check, reports.get(key));
         }
         for (key, probe) in wanted {
-            self.probes.entry(key.clone()).or_insert_with(|| {
-                let mut task = JoinSet::new();
-                let supervisor = self.problems.supervisor(format!("runs the check {:?}", key.id));
-                task.spawn(probe.clone().run_supervised(key.clone(), supervisor, self.latest.clone()));
-                (probe, task)
-            });
+            if !self.probes.contains_key(key) {
+                self.start_probe(key.clone(), probe, Start::New);
+            }
+        }
+    }
+
+    fn start_probe(&mut self, key: CheckKey, probe: ProbeTask, start: Start) {
+        let supervisor = self.problems.supervisor(format!("runs the check {:?}", key.id));
+        self.probes.insert(key.clone(), probe.spawn(key, start, supervisor, self.latest.clone()));
+    }
+
+    fn await_result(&mut self, key: &CheckKey) {
+        self.latest.send_modify(|results| drop(results.remove(key)));
+        self.accepted.remove(key);
+        self.awaited.insert(key.clone(), Instant::now());
+    }
+
+    /// Discards the results of the selected checks, also of probes that have begun, and probes at once.
+    pub(crate) fn recheck(&mut self, reports: &mut Reports, is_selected: impl Fn(&CheckKey) -> bool) {
+        let stopped: Vec<_> = self.probes.extract_if(.., |key, _| is_selected(key)).map(|(key, running)| (key, running.task)).collect();
+        for (key, probe) in stopped {
+            let was_failing = self.latest.borrow().get(&key).map_or(self.failures.contains_key(&key), is_failing);
+            self.await_result(&key);
+            self.start_probe(key, probe, Start::Recheck { was_failing });
+        }
+        self.discard_reports(reports, is_selected);
+    }
+
+    /// A failing or expired report stays: it holds its instance back too, and says why.
+    pub(crate) fn discard_reports(&mut self, reports: &mut Reports, is_selected: impl Fn(&CheckKey) -> bool) {
+        reports.retain(|key, report| {
+            let Some((expiry, lifetime)) = self.expiries.get_mut(key) else { return true };
+            if !is_selected(key) || is_failing(&report.health) {
+                return true;
+            }
+            *expiry = Instant::now() + *lifetime;
+            self.await_result(key);
+            false
+        });
+    }
+
+    /// Follows the drain of the whole host. Its end discards all results.
+    pub(crate) fn set_host_drained(&mut self, is_drained: bool, reports: &mut Reports) {
+        if self.is_host_drained && !is_drained {
+            self.recheck(reports, |_| true);
+        }
+        self.is_host_drained = is_drained;
+    }
+
+    pub(crate) fn save(&self) -> SavedChecks {
+        SavedChecks {
+            results: self.accepted.clone().into_iter().collect(),
+            awaited: self.awaited.keys().cloned().collect(),
+            flaps: self.flaps.save(),
+            is_host_drained: self.is_host_drained,
+        }
+    }
+
+    /// Continues after a former process. Until its first result, each probe has the saved one, or is awaited. Call [`set`](Self::set) before
+    /// this, and again afterwards.
+    pub(crate) fn restore(&mut self, saved: SavedChecks) {
+        for key in &saved.awaited {
+            if !self.probes.contains_key(key) {
+                self.await_result(key);
+            }
+        }
+        self.awaited.extend(self.probes.keys().map(|key| (key.clone(), Instant::now())));
+        self.latest.send_modify(|results| {
+            for (key, health) in saved.results {
+                results.entry(key).or_insert(health);
+            }
+        });
+        self.flaps.restore(saved.flaps);
+        self.is_host_drained = saved.is_host_drained;
+    }
+
+    /// Gives the probes that have just become awaited a moment for their results.
+    pub(crate) async fn quick_results(&mut self) {
+        for (key, since) in self.awaited.iter().filter(|(key, _)| self.probes.contains_key(key)) {
+            let deadline = *since + QUICK_RESULTS;
+            if Instant::now() < deadline {
+                // A slower check is published as awaited.
+                drop(timeout_at(deadline, self.changes.wait_for(|results| results.contains_key(key))).await);
+            }
         }
     }
 
     /// Sets the result of a check that waits for reports.
     pub(crate) fn set_report(&mut self, key: &CheckKey, check: &CheckSpec, report: Option<&Report>) {
+        if report.is_none()
+            && let Some(since) = self.awaited.get(key)
+        {
+            self.expiries.insert(key.clone(), (*since + check.interval, check.interval));
+            return;
+        }
         let health = match report {
             Some(report) if report.at + check.interval > Instant::now() => {
                 self.expiries.insert(key.clone(), (report.at + check.interval, check.interval));
@@ -136,8 +244,8 @@ impl HealthChecks {
 
     /// Waits until no check depends on its first status any more.
     pub(crate) async fn first_results(&mut self, services: &ServiceDefinitions) {
-        let has_all =
-            |results: &Results| services.checks.iter().all(|(key, check)| check.first_status.is_none() || results.contains_key(key));
+        let concerned = || services.checks.iter().filter(|(key, check)| check.first_status.is_some() && !self.awaited.contains_key(key));
+        let has_all = |results: &Results| concerned().all(|(key, _)| results.contains_key(key));
         self.changes.wait_for(has_all).await.map(drop).expect("this has the sender");
     }
 
@@ -167,6 +275,7 @@ impl HealthChecks {
         let latest = self.latest.borrow();
         let Some((_, has_new_status)) = self.due(&latest).filter(|(due, _)| *due <= Instant::now()) else { return false };
         self.accepted.clone_from(&latest);
+        self.awaited.retain(|key, _| !latest.contains_key(key));
         let now = Instant::now();
         if has_new_status {
             self.next_status = now + PUBLISH_INTERVAL;
@@ -182,7 +291,7 @@ impl HealthChecks {
         true
     }
 
-    /// Waits until new results are [accepted](Self::accept). Cancel safe.
+    /// Waits until new results are [accepted](Self::accept), or an instance no longer flaps. Cancel safe.
     pub(crate) async fn changed(&mut self) {
         loop {
             let now = Instant::now();
@@ -190,11 +299,11 @@ impl HealthChecks {
                 self.latest.send_modify(|results| drop(results.insert(key, expired(lifetime))));
             }
             self.changes.mark_unchanged();
-            if self.accept() {
+            if self.accept() || self.flaps.next_release.take_if(|release| *release <= now).is_some() {
                 return;
             }
             let due = self.due(&self.latest.borrow()).map(|(due, _)| due);
-            let due = self.expiries.values().map(|(expiry, _)| *expiry).chain(due).min();
+            let due = self.expiries.values().map(|(expiry, _)| *expiry).chain(due).chain(self.flaps.next_release).min();
             tokio::select! {
                 changed = self.changes.changed() => changed.expect("this has the sender"),
                 () = sleep_until(due.unwrap_or(now)), if due.is_some() => {}
@@ -205,8 +314,9 @@ impl HealthChecks {
     /// The services with the accepted results. A service is never published as passing before that is known. While a check has no result, the
     /// service keeps the results in `published`, and a new one is left out. `None` if that happens before this process has published anything.
     pub(crate) fn to_publish(&self, definitions: &ServiceDefinitions, published: Option<&HostServices>) -> Option<HostServices> {
-        let mut services = definitions.with_results(|key, check| result_in(&self.accepted, key, check));
+        let mut services = self.with_results(definitions, &self.accepted);
         let unknown = definitions.checks.iter().filter(|(key, check)| check.first_status.is_none() && !self.accepted.contains_key(key));
+        let unknown = unknown.filter(|(key, _)| !self.awaited.contains_key(key));
         let unknown: BTreeSet<&ServiceKey> = unknown.filter_map(|(key, _)| key.service.as_ref()).collect();
         if unknown.is_empty() {
             return Some(services);
@@ -215,14 +325,43 @@ impl HealthChecks {
         services.entries.retain(|entry| !unknown.contains(&entry.key()) || before.contains_key(&entry.key()));
         for entry in services.entries.iter_mut().filter(|entry| unknown.contains(&entry.key())) {
             entry.checks = before[&entry.key()].checks.clone();
+            entry.awaits_check |= before[&entry.key()].awaits_check;
         }
         Some(services)
     }
 
     /// The services with the latest results, which may not be published yet.
     pub(crate) fn current(&self, definitions: &ServiceDefinitions) -> HostServices {
-        let latest = self.latest.borrow();
-        definitions.with_results(|key, check| result_in(&latest, key, check))
+        self.with_results(definitions, &self.latest.borrow())
+    }
+
+    fn with_results(&self, definitions: &ServiceDefinitions, results: &Results) -> HostServices {
+        let is_awaited = |key: &CheckKey| self.awaited.contains_key(key) && !results.contains_key(key);
+        let mut services = definitions.with_results(|key, check| match results.get(key) {
+            Some(health) => Some(health.clone()),
+            None if is_awaited(key) => Some(failing(AWAITED.to_owned())),
+            None => check.first_status.map(|status| Health { status, output: String::new() }),
+        });
+        let awaited: BTreeSet<_> = self.awaited.keys().filter(|key| is_awaited(key)).map(|key| &key.service).collect();
+        let failed: BTreeSet<_> = results.iter().filter(|(_, health)| is_failing(health)).map(|(key, _)| &key.service).collect();
+        for entry in &mut services.entries {
+            // The checks of the whole host count for the instances with an id.
+            let is_in =
+                |set: &BTreeSet<&Option<ServiceKey>>| set.contains(&Some(entry.key())) || (entry.id.is_some() && set.contains(&None));
+            entry.awaits_check = is_in(&awaited) && !is_in(&failed);
+        }
+        services
+    }
+
+    /// Marks the instances that readers should hold back although their checks pass. Call it for all that is published, with its drains.
+    pub(crate) fn hold_back(&mut self, services: &mut HostServices) {
+        if self.is_host_drained {
+            // Readers can hear of the resume before this host does.
+            services.outdate_results();
+            self.flaps = FlapDetector::default();
+        } else {
+            self.flaps.mark(services);
+        }
     }
 
     /// When a check began to fail, if it does.
@@ -230,7 +369,7 @@ impl HealthChecks {
         self.failures.get(key).map(|failure| failure.since)
     }
 
-    /// The failing checks of the published services that are not drained. A problem stays the same while a check fails.
+    /// The failing checks of the published services that are not drained, and the flapping ones. A problem stays the same while a check fails.
     pub(crate) fn problems(&self, published: &HostServices) -> Vec<String> {
         let entries = by_key(&published.entries);
         let describe = |(key, failure): (&CheckKey, &Failure)| {
@@ -240,7 +379,7 @@ impl HealthChecks {
             let id = entry.id.as_ref().map(|id| format!(" with the id {id:?}")).unwrap_or_default();
             Some(format!("the health check of the service `{}` on port {}{id} fails: {output}", entry.label(), entry.port))
         };
-        self.failures.iter().filter_map(describe).collect()
+        self.failures.iter().filter_map(describe).chain(self.flaps.problems()).collect()
     }
 }
 

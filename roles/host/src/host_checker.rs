@@ -39,6 +39,11 @@ impl HostChecker {
         self.host = host;
     }
 
+    /// Says whether an operator has drained the host. When that ends, each instance waits for a new result of its checks.
+    pub fn set_drained(&mut self, is_drained: bool) {
+        self.checks.set_host_drained(is_drained, &mut Reports::new());
+    }
+
     /// Waits until the host or the results of its checks have changed, and returns the sections to publish. Cancel safe.
     pub async fn next_sections(&mut self) -> Vec<Section> {
         let services = self.next_services().await;
@@ -47,10 +52,15 @@ impl HostChecker {
 
     async fn next_services(&mut self) -> HostServices {
         loop {
-            let services = self.checks.to_publish(&self.host.services, self.returned.as_ref());
+            self.checks.quick_results().await;
+            self.checks.accept();
+            let mut services = self.checks.to_publish(&self.host.services, self.returned.as_ref());
+            if let Some(services) = &mut services {
+                self.checks.hold_back(services);
+                self.problems.set(self.checks.problems(services));
+            }
             if let Some(services) = services.filter(|services| self.is_new || self.returned.as_ref() != Some(services)) {
                 self.is_new = false;
-                self.problems.set(self.checks.problems(&services));
                 return self.returned.insert(services).clone();
             }
             self.checks.changed().await;

@@ -6,6 +6,8 @@ pub mod check;
 mod descriptor;
 pub mod file;
 pub mod file_content;
+#[cfg(feature = "io")]
+mod flapping;
 pub mod folder_change;
 #[cfg(feature = "io")]
 mod health_checks;

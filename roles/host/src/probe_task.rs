@@ -2,19 +2,24 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe};
 use hivemind_sections::limits::short_line;
 use hivemind_sections::{Health, HealthStatus, ServiceSelector};
-use hivemind_supervisor::Supervisor;
+use hivemind_supervisor::{Backoff, Supervisor};
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::http_probe::HttpProbe;
 use crate::program_probe;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
+/// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`] failures.
+const WARM_UP: Backoff = Backoff::new(MIN_INTERVAL, Duration::from_hours(1));
+const WARM_UP_PROBES: u32 = 10;
 
 pub(crate) type Results = BTreeMap<CheckKey, Health>;
 
@@ -24,6 +29,24 @@ pub(crate) struct ProbeTask {
     check: CheckSpec,
     /// What a program finds in its environment.
     service: Option<ServiceSelector>,
+}
+
+/// Why a task starts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Start {
+    New,
+    /// Its instance may have a new process. If the check was failing, it still needs all its successes.
+    Recheck {
+        was_failing: bool,
+    },
+}
+
+/// A task that runs. It reports no result after this is dropped.
+pub(crate) struct RunningProbe {
+    pub(crate) task: ProbeTask,
+    _abort: JoinSet<()>,
+    /// An aborted task can still run for a moment on another thread. It reports only while this exists.
+    _permit: Arc<()>,
 }
 
 impl ProbeTask {
@@ -36,20 +59,35 @@ impl ProbeTask {
         ProbeTask { service: service.filter(|_| matches!(check.probe, Probe::Program(_))), check }
     }
 
+    pub(crate) fn spawn(self, key: CheckKey, start: Start, supervisor: Supervisor, results: watch::Sender<Results>) -> RunningProbe {
+        let permit = Arc::new(());
+        let weak_permit = Arc::downgrade(&permit);
+        let report = move |health| {
+            results.send_modify(|results| {
+                if weak_permit.strong_count() > 0 {
+                    results.insert(key.clone(), health);
+                }
+            });
+        };
+        let mut abort = JoinSet::new();
+        abort.spawn(self.clone().run_supervised(start, supervisor, report));
+        RunningProbe { task: self, _abort: abort, _permit: permit }
+    }
+
     /// Runs until the task is ended.
-    pub(crate) async fn run_supervised(self, key: CheckKey, mut supervisor: Supervisor, results: watch::Sender<Results>) {
-        let report = |health| results.send_modify(|results| drop(results.insert(key.clone(), health)));
-        while supervisor.must_restart(self.run(report), std::future::pending::<()>()).await {
+    async fn run_supervised(self, start: Start, mut supervisor: Supervisor, report: impl Fn(Health)) {
+        while supervisor.must_restart(self.run(start, &report), std::future::pending::<()>()).await {
             // The last result may be old. And while a check has none, the host publishes nothing after a start.
             report(Health { status: HealthStatus::Failing, output: "the task that runs the check has failed".to_owned() });
         }
     }
 
-    async fn run(&self, report: impl Fn(Health)) {
+    async fn run(&self, start: Start, report: impl Fn(Health)) {
         let check = &self.check;
         let interval = check.interval.max(MIN_INTERVAL);
         let mut http = HttpProbe::default();
-        let mut state = State::default();
+        let mut state = State { has_failed: start == Start::Recheck { was_failing: true }, ..State::default() };
+        let mut is_warming_up = start != Start::New;
         // The first result is needed at once. Then the checks of many hosts that started together spread over the interval.
         let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
         loop {
@@ -62,6 +100,11 @@ impl ProbeTask {
             let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
             if let Some(health) = state.update(check, status, &output) {
                 report(health);
+            }
+            is_warming_up &= status == HealthStatus::Failing;
+            if is_warming_up {
+                // A deployment waits for the first success, and the interval can be an hour.
+                next_check = next_check.min(Instant::now() + WARM_UP.delay_after(state.failures.div_ceil(WARM_UP_PROBES)));
             }
             sleep_until(next_check).await;
             next_check = Instant::now() + interval;
@@ -182,10 +225,10 @@ mod tests {
         let (sender, mut results) = watch::channel(Results::new());
         // The task ends, because this check has nothing to probe.
         let task = ProbeTask::new(&CheckSpec::default(), None);
-        let task = tokio::spawn(task.run_supervised(CheckKey::with_id("a".to_owned(), ""), sources.supervisor("checks web"), sender));
+        let task = task.spawn(CheckKey::with_id("a".to_owned(), ""), Start::New, sources.supervisor("checks web"), sender);
         problems.wait_for(|problems| problems.iter().any(|problem| problem.contains("checks web"))).await.unwrap();
         results.wait_for(|results| results.values().any(|health| health.status == HealthStatus::Failing)).await.unwrap();
-        task.abort();
+        drop(task);
         problems.wait_for(Vec::is_empty).await.unwrap();
     }
 }

@@ -10,7 +10,7 @@ use hivemind_supervisor::ProblemSources;
 use hivemind_types::ids::Seq;
 use hivemind_types::role::{PublishSectionsError, RoleContext};
 use hivemind_types::wire::host_config::Section;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use crate::file::{HostDefinition, HostFile, HostFileRules};
@@ -66,8 +66,6 @@ pub(crate) struct Publisher<'a> {
     file_errors: BTreeMap<PathBuf, Vec<String>>,
     /// The services that this process has published last.
     published: Option<HostServices>,
-    /// The labels that the node has sent last.
-    labels: Vec<String>,
     /// The version of the config, or why it was refused.
     outcome: Result<Seq, String>,
     /// When to look at the problems again.
@@ -94,15 +92,24 @@ impl<'a> Publisher<'a> {
             refused: None,
             file_errors: BTreeMap::new(),
             published: None,
-            labels: Vec::new(),
             outcome: Ok(Seq(0)),
             recheck: None,
         }
     }
 
-    /// Returns only if the watch fails.
-    pub(crate) async fn run(mut self, first: FolderUpdate, requests: &mut mpsc::Receiver<Request>) {
+    /// Reads the host files, and the state of the former process.
+    pub(crate) async fn start(&mut self, first: FolderUpdate) {
         self.update_files(first).await;
+        self.services.take_over().await;
+    }
+
+    /// Saves the state for the next process.
+    pub(crate) async fn stop(self) {
+        self.services.hand_over().await;
+    }
+
+    /// Returns only if the watch fails. `is_drained` changes when the node first knows it, and with each drain and resume of the host.
+    pub(crate) async fn run(&mut self, requests: &mut mpsc::Receiver<Request>, mut is_drained: watch::Receiver<bool>) {
         self.services.wait_for_first_results().await;
         loop {
             self.publish_changes().await;
@@ -115,6 +122,10 @@ impl<'a> Publisher<'a> {
                 },
                 1.. = requests.recv_many(&mut batch, BATCH) => self.answer(batch).await,
                 () = self.services.checks.changed() => self.services.has_changed = true,
+                Ok(()) = is_drained.changed() => {
+                    let is_drained = *is_drained.borrow_and_update();
+                    self.services.set_host_drained(is_drained).await;
+                }
                 () = at(maintenance) => self.services.maintain(self.watch).await,
                 () = at(self.recheck) => {
                     self.recheck = None;
@@ -130,7 +141,7 @@ impl<'a> Publisher<'a> {
         let mut responses = Vec::new();
         for (request, reply) in batch {
             if let Some(labels) = &request.labels {
-                self.labels.clone_from(labels);
+                self.services.labels.clone_from(labels);
                 self.services.has_changed = true;
             }
             let response = self.services.handle(&request, self.watch).await;
@@ -191,16 +202,14 @@ impl<'a> Publisher<'a> {
         if let Some((host, _)) = self.refused.take_if(|_| self.services.has_changed) {
             self.refused = self.set_host(&host).await.err().map(|error| (host, error));
         }
+        self.services.checks.quick_results().await;
         let has_new_results = self.services.checks.accept();
         if !std::mem::take(&mut self.services.has_changed) && !has_new_results {
             return;
         }
         let nothing = HostServices::default();
         let before = self.published.as_ref().unwrap_or(&nothing);
-        let mut services = self.services.to_publish(self.published.as_ref());
-        if let Some(services) = &mut services {
-            services.labels.clone_from(&self.labels);
-        }
+        let services = self.services.next_to_publish(self.published.as_ref());
         if let Some(host) = &self.host
             && let Some(services) = services
             && (self.has_new_content || services != *before)
@@ -241,8 +250,10 @@ fn loopback_problem(host: &HostFile) -> Option<String> {
 /// Logs each service whose health checks have another result than before.
 fn log_health(before: &HostServices, now: &HostServices) {
     let health_of = |entry: &ServiceEntry| Health::worst(entry.checks.values());
-    let before: BTreeMap<_, _> = before.entries.iter().filter_map(|entry| Some((entry.key(), health_of(entry)?.status))).collect();
-    for entry in &now.entries {
+    let has_result = |entry: &&ServiceEntry| !entry.awaits_check;
+    let before: BTreeMap<_, _> =
+        before.entries.iter().filter(has_result).filter_map(|entry| Some((entry.key(), health_of(entry)?.status))).collect();
+    for entry in now.entries.iter().filter(has_result) {
         let Some(Health { status, output }) = health_of(entry) else { continue };
         let service = ServiceSelector::from(entry);
         match status {

@@ -20,6 +20,24 @@ impl Role for HostRole {
     fn desired(&self, _view: &View) {}
 }
 
+/// Like [`HostRole`], for a host that runs health checks. These start again when its drain ends.
+#[cfg(feature = "io")]
+pub(crate) struct CheckedHostRole;
+
+#[cfg(feature = "io")]
+impl Role for CheckedHostRole {
+    /// Whether the host is drained. `None` while it is not a member.
+    type Desired = Option<bool>;
+
+    fn spec(&self) -> RoleSpec {
+        HostRole.spec()
+    }
+
+    fn desired(&self, view: &View) -> Option<bool> {
+        view.member(view.node).map(|own| own.is_drained)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::Path;

@@ -3,6 +3,7 @@
 
 mod check_tables;
 mod folder_watch;
+mod fresh_results;
 mod host_set;
 mod invalid_files;
 mod merged_files;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use hivemind_host::ROLE;
+use hivemind_sections::catalog::HostServices;
 use hivemind_sections::{
     Health, HealthStatus, Section as _, Service, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSection,
 };
@@ -20,9 +21,9 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running role `host`.
 pub(crate) struct Host {
-    role: Box<dyn AnyApply>,
-    registry: ServiceRegistry,
-    published: mpsc::Receiver<Vec<Service>>,
+    pub(crate) role: Box<dyn AnyApply>,
+    pub(crate) registry: ServiceRegistry,
+    published: mpsc::Receiver<HostServices>,
 }
 
 impl Host {
@@ -33,7 +34,7 @@ impl Host {
         let (published_in, published) = mpsc::channel(100);
         let publisher = Publisher::new(move |sections| {
             let section = sections.iter().find(|section| section.kind == ServiceSection::kind()).expect("always published");
-            let services = ServiceSection::decode(&section.body).expect("a valid section").services;
+            let services = HostServices::decode(&section.body).expect("a valid section");
             let published = published_in.clone();
             async move {
                 published.send(services).await.expect("the test runs");
@@ -62,13 +63,17 @@ impl Host {
         self.request(ServiceChange::Add(keys.as_object().expect("an object").clone())).await
     }
 
-    async fn report(&self, status: HealthStatus) {
+    pub(crate) async fn report(&self, status: HealthStatus) {
         let health = Health { status, output: String::new() };
         self.request(ServiceChange::Report("web".parse().expect("a name"), health)).await.expect("the service reports itself");
     }
 
     /// The services that are published next.
     pub(crate) async fn next(&mut self) -> Vec<Service> {
+        ServiceSection::from(&self.next_section().await).services
+    }
+
+    pub(crate) async fn next_section(&mut self) -> HostServices {
         timeout(TIMEOUT, self.published.recv()).await.expect("something is published").expect("the role runs")
     }
 

@@ -218,7 +218,7 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
         wait_for("Prometheus", name, sources, || Some(targets()));
     }
 
-    // Registrations, drains and reports survive a crash. An id selects one instance of the mixture.
+    // Registrations and drains survive a crash. An id selects one instance of the mixture.
     daemon.kill();
     let _daemon = site.host.start_daemon();
     site.host.poll(&["services"], |list: &Value| list["total"] == instances.len());
@@ -226,10 +226,18 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
     for source in SOURCES {
         let id = source.id("of_all");
         site.run(&format!("service resume --id {id}"));
+        if source != Source::Registry {
+            site.run(&format!("service report --id {id} --status passing"));
+        }
         expect(&READERS[..4], &|name, other| name == "of_all" && other == source);
         site.put(&format!("service/maintenance/{id}?enable=true"), "");
     }
     for_each_name("service resume NAME");
+    // A report from before the crash, or before the resume, does not count.
+    expect(&READERS[..3], &when_all_fail);
+    for (name, _) in services.iter().filter(|(_, sources)| *sources != [Source::Registry]) {
+        site.run(&format!("service report {name} --status passing"));
+    }
     expect(&READERS[..4], &|_, _| true);
     for source in SOURCES.into_iter().filter(|source| *source != Source::Registry) {
         site.run(&format!("service report --id {} --status failing", source.id("of_all")));

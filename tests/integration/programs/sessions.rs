@@ -150,9 +150,9 @@ fn an_instance_with_an_id_is_served_while_all_its_checks_pass_also_after_a_crash
     }
     resolve_until(dns, "db.service.hive A", &["192.0.2.8"]);
     resolve_until(dns, "my-web.service.hive A", &[]);
-    run(&host, &format!("service report --id a/1 --status passing {deployer}")).success();
     daemon.kill();
     let _daemon = host.start_daemon();
+    run(&host, &format!("service report --id a/1 --status passing {deployer}")).success();
     resolve_until(dns, "v2.my-web.service.consul SRV", &["1 1 80 c0000207.addr.consul."]);
     resolve_until(dns, "c0000207.addr.consul A", &["192.0.2.7"]);
     assert_eq!(run(&host, "service show my-web --json").json::<Value>()["services"][0]["meta"]["env"], "prod");

@@ -7,9 +7,10 @@ use tokio::sync::watch;
 use crate::commands::Commands;
 use crate::handle::NodeHandle;
 
-/// Never returns. The role forgets the labels if it starts again, so this looks at each new version of the config.
+/// Never returns. The role forgets the labels in a crash, so this looks at each new version of the config.
 pub(super) async fn publish_labels(node: &NodeHandle, mut commands: watch::Receiver<Commands>) {
-    let mut has_sent_any = false;
+    // After an orderly restart, the role continues with the former labels.
+    let mut has_sent_any = !published_labels(node).await.is_empty();
     loop {
         let labels = commands.borrow_and_update().labels.clone();
         let seq = node.status().machine.own_seq;

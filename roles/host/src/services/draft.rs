@@ -45,6 +45,10 @@ pub(super) struct Effects {
     pub(super) edits: Edits,
     /// The new report of each check. `None`: it starts without one.
     pub(super) reports: Vec<(CheckKey, CheckSpec, Option<Health>)>,
+    /// The instances whose checks start again. A resume has the same effect.
+    pub(super) rechecked: Vec<ServiceKey>,
+    /// Whether the resumed instances have been checked already.
+    pub(super) keeps_results: bool,
     /// The request fails if a file of the operator defines one of these instances.
     pub(super) not_in_files: Vec<ServiceKey>,
     /// Whether it adds or replaces something, so that the limits apply.
@@ -77,6 +81,11 @@ impl Draft<'_> {
             Change::RemoveCheck(id) => self.remove_check(&id),
             Change::ClearChecks(id) => self.clear_checks(&ServiceKey::Id(id)),
             Change::ReportCheck(id, health) => self.report_check(&id, &health),
+            Change::Recheck(target) => self.recheck(&target),
+            Change::ResumeChecked(target) => {
+                self.effects.keeps_results = true;
+                self.apply(Change::Drain(target, None))
+            }
             _ => Err(Invalid("this host does not know the change".to_owned())),
         }
     }
@@ -218,6 +227,8 @@ impl Draft<'_> {
         // These are not a part of the definition.
         entry.drain = None;
         entry.checks.clear();
+        entry.awaits_check = false;
+        entry.is_flapping = false;
         entry.registration = None;
         self.effects.grows = true;
         self.effects.concerned.push((&entry).into());
@@ -295,6 +306,16 @@ impl Draft<'_> {
                 Source::Files => drains.insert(key, if Label::new(&label).is_ok() { label } else { String::new() }),
                 Source::Registry => registry_drains.insert(key.to_string(), label),
             };
+        }
+        Ok(())
+    }
+
+    fn recheck(&mut self, target: &Target) -> Result<(), ServiceRequestError> {
+        for (_, entry) in self.select(target)? {
+            if !self.effects.rechecked.contains(&entry.key()) {
+                self.effects.rechecked.push(entry.key());
+                self.effects.concerned.push((&entry).into());
+            }
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! The services of this host, from host files and from clients, with their drains and their health.
 
 mod draft;
+mod last_stop;
 mod registered_file;
 mod registrations;
 mod store;
@@ -11,23 +12,24 @@ use std::time::Duration;
 
 use hivemind_sections::SectionError;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Unavailable};
-use hivemind_sections::catalog::{Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, Target};
+use hivemind_sections::catalog::{Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, ServiceKey, Target};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::wire::feature::SERVICES_2;
 use tokio::time::{Instant, timeout};
 
 pub(crate) use self::draft::Policy;
 use self::draft::{Draft, Effects};
+use self::last_stop::{Handover, LastStop, LastStopFile};
 use self::registered_file::ServiceTables;
 pub(crate) use self::registered_file::{RegisteredFile, stopped};
 use self::registrations::Registrations;
 use self::store::Store;
 pub(crate) use self::store::read_last_valid;
 use crate::file::{HostDefinition, ServiceDefinitions};
-use crate::health_checks::{HealthChecks, Report, Reports};
+use crate::health_checks::{HealthChecks, Report, Reports, SavedChecks};
 use crate::watch::FolderWatch;
 
-/// A start waits this long for the first results, so that a restart of the daemon takes no healthy instance out of service.
+/// A start without saved results waits this long for the first ones, so that an upgrade takes no healthy instance out of service.
 const FIRST_RESULTS: Duration = Duration::from_secs(2);
 /// The shortest time between two rounds of [`OwnServices::maintain`].
 const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
@@ -36,6 +38,9 @@ const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct OwnServices {
     policy: Policy,
     store: Store,
+    last_stop: LastStopFile,
+    /// The labels that the node has sent last.
+    pub(crate) labels: Vec<String>,
     pub(crate) registered_file: RegisteredFile,
     /// The services of the host files. `None` while these have never been valid.
     in_files: Option<ServiceDefinitions>,
@@ -58,6 +63,8 @@ impl OwnServices {
         let mut services = OwnServices {
             policy,
             store,
+            last_stop: LastStopFile::new(data_dir),
+            labels: Vec::new(),
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
             registrations,
@@ -72,6 +79,43 @@ impl OwnServices {
         services
     }
 
+    /// Decides which results of the former process still count. Call it when the host files have been read.
+    pub(crate) async fn take_over(&mut self) {
+        match self.last_stop.take().await {
+            LastStop::Unknown => return,
+            LastStop::Crash => {
+                self.checks.restore(SavedChecks::default());
+                self.checks.discard_reports(&mut self.reports, |_| true);
+                self.save_reports().await;
+            }
+            LastStop::Orderly(Handover { checks, mut reports, labels }) => {
+                // An older version may have run in between, and have stored other reports.
+                reports.retain(|key, report| self.reports.get(key).is_some_and(|stored| stored.at < report.at));
+                self.reports.extend(reports);
+                self.labels = labels;
+                self.checks.restore(checks);
+            }
+        }
+        self.checks.set(&self.all(), &self.reports);
+        self.checks.quick_results().await;
+    }
+
+    /// Lets the next process publish the same.
+    pub(crate) async fn hand_over(self) {
+        let handover = Handover { checks: self.checks.save(), reports: self.reports, labels: self.labels };
+        self.last_stop.save(handover).await;
+    }
+
+    /// See [`HealthChecks::set_host_drained`].
+    pub(crate) async fn set_host_drained(&mut self, is_drained: bool) {
+        let reports_before = self.reports.len();
+        self.checks.set_host_drained(is_drained, &mut self.reports);
+        self.has_changed = true;
+        if self.reports.len() < reports_before {
+            self.save_reports().await;
+        }
+    }
+
     pub(crate) async fn wait_for_first_results(&mut self) {
         // A check that takes longer has its first status meanwhile.
         let _ = timeout(FIRST_RESULTS, self.checks.first_results(&self.registrations.with_id)).await;
@@ -81,9 +125,12 @@ impl OwnServices {
         self.in_files.as_ref().unwrap_or(&ServiceDefinitions::default()).and(&self.registrations.with_id)
     }
 
-    /// See [`HealthChecks::to_publish`].
-    pub(crate) fn to_publish(&self, published: Option<&HostServices>) -> Option<HostServices> {
-        self.checks.to_publish(&self.all(), published).map(|services| self.registrations.with_drains(services))
+    /// See [`HealthChecks::to_publish`] and [`HealthChecks::hold_back`].
+    pub(crate) fn next_to_publish(&mut self, published: Option<&HostServices>) -> Option<HostServices> {
+        let mut services = self.registrations.with_drains(self.checks.to_publish(&self.all(), published)?);
+        services.labels.clone_from(&self.labels);
+        self.checks.hold_back(&mut services);
+        Some(services)
     }
 
     /// The damaged files.
@@ -140,18 +187,21 @@ impl OwnServices {
         response.warnings = std::mem::take(&mut effects.warnings);
         response.warnings.extend(self.store.damage.clone());
         if request.dry_run {
+            response.services = self.results_of(&effects.rechecked);
             return Ok(response);
         }
         if let Some(tables) = tables {
             self.registered_file.store(&tables, watch).await?;
         }
         let ends_problem = self.store.lost_drains.is_some() && matches!(request.changes[..], [Change::Drain(Target::Named(_), _)]);
+        self.recheck(&effects).await;
+        response.services = self.results_of(&effects.rechecked);
         self.commit(effects).await?;
         if ends_problem {
             self.store.replace_lost_drains(&self.registrations, &self.reports).await?;
             self.has_changed = true;
         }
-        if !request.changes.iter().all(is_by_name) {
+        if !request.changes.iter().all(is_by_name) || matches!(request.changes[..], [Change::ResumeChecked(_)]) {
             self.checks.hurry();
         }
         Ok(response)
@@ -211,6 +261,39 @@ impl OwnServices {
             )));
         }
         Ok(tables)
+    }
+
+    /// Discards the results of the instances that may have new processes. That comes first, so no file has a resume with an old report.
+    async fn recheck(&mut self, effects: &Effects) {
+        let mut instances: BTreeSet<_> = effects.rechecked.iter().cloned().collect();
+        if !effects.keeps_results && effects.registrations != self.registrations {
+            instances.extend(&self.drained(&self.registrations) - &self.drained(&effects.registrations));
+        }
+        if instances.is_empty() {
+            return;
+        }
+        let reports_before = self.reports.len();
+        self.checks.recheck(&mut self.reports, |check| check.service.as_ref().is_some_and(|service| instances.contains(service)));
+        self.has_changed = true;
+        if self.reports.len() < reports_before {
+            self.save_reports().await;
+        }
+    }
+
+    /// These instances with their latest results.
+    fn results_of(&self, instances: &[ServiceKey]) -> HostServices {
+        if instances.is_empty() {
+            return HostServices::default();
+        }
+        let mut services = self.registrations.with_drains(self.checks.current(&self.all()));
+        services.entries.retain(|entry| instances.contains(&entry.key()));
+        services
+    }
+
+    /// The current instances that these registrations drain.
+    fn drained(&self, registrations: &Registrations) -> BTreeSet<ServiceKey> {
+        let services = registrations.with_drains(HostServices::new(self.all().entries));
+        services.entries.iter().filter(|entry| entry.drain.is_some()).map(ServiceEntry::key).collect()
     }
 
     /// Stores the effects, and then makes them visible.
@@ -300,6 +383,7 @@ fn is_by_name(change: &Change) -> bool {
     match change {
         Change::Define(keys) => !keys.contains_key("id"),
         Change::Remove(target) | Change::Drain(target, _) | Change::Report(target, _) => matches!(target, Target::Named(_)),
+        Change::Recheck(target) | Change::ResumeChecked(target) => matches!(target, Target::Named(_)),
         _ => false,
     }
 }

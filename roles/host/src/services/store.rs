@@ -82,7 +82,7 @@ struct StateFile {
 }
 
 #[derive(Serialize, Deserialize)]
-struct StoredReport {
+pub(super) struct StoredReport {
     health: Health,
     /// When it arrived, in seconds since 1970.
     #[serde(default)]
@@ -90,18 +90,18 @@ struct StoredReport {
 }
 
 #[expect(clippy::disallowed_methods, reason = "the file outlives the process, whose other clock begins with it")]
-fn unix_time() -> Duration {
+pub(super) fn unix_time() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 impl StoredReport {
-    fn new(report: &Report) -> Self {
+    pub(super) fn new(report: &Report) -> Self {
         let time = unix_time().saturating_sub(report.at.elapsed());
         // Rounded, so that the time of a loaded report stays the same.
         StoredReport { health: report.health.clone(), saved_at: (time + Duration::from_millis(500)).as_secs() }
     }
 
-    fn into_report(self) -> Report {
+    pub(super) fn into_report(self) -> Report {
         // Without a time, or if the clock was set back, the report counts as new.
         let age = if self.saved_at == 0 { Duration::ZERO } else { unix_time().saturating_sub(Duration::from_secs(self.saved_at)) };
         Report { health: self.health, at: Instant::now().checked_sub(age).unwrap_or_else(Instant::now) }

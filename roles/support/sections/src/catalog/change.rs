@@ -46,6 +46,8 @@ pub enum Change {
     ReportCheck(String, Health),
     /// Discards the results of the checks of instances, and runs these at once. The end of a drain does that too.
     Recheck(Target),
+    /// Resumes instances, and keeps their results. Send it when they have passed a [`Recheck`](Self::Recheck).
+    ResumeChecked(Target),
 }
 
 /// The client of a request. The default may change all services, but not add a check that runs a program.
@@ -97,7 +99,7 @@ pub struct ChangeResponse {
     pub warnings: Vec<String>,
     /// The version of the host's config that has the changes. Reports by name, and outputs of checks, may follow later.
     pub seq: Seq,
-    /// If the request only reads: the services of the host, with the latest results.
+    /// If the request only reads: the services of the host, with the latest results. For a [`Change::Recheck`], only its instances.
     pub services: HostServices,
 }
 

@@ -54,12 +54,12 @@ impl HostServices {
 
     /// Whether an instance lacks a result since its last resume, or since the return of its host, and no check is known to fail.
     ///
-    /// Its health says nothing then. It is that of a former process, or it is failing, so that version 0.1.2 holds the instance back too.
+    /// Its health says nothing then. It belongs to a former process, or it is failing, so that version 0.1.2 holds the instance back too.
     pub fn awaits_check(&self, entry: &ServiceEntry) -> bool {
         entry.awaits_check && self.checks_of(entry).next().is_some()
     }
 
-    /// Whether an instance has failed or left repeatedly, and has not been stable since. Its health is still that of its checks.
+    /// Whether an instance has failed or left repeatedly, and has not been stable since. Its checks still decide its health.
     pub fn is_flapping(&self, entry: &ServiceEntry) -> bool {
         entry.is_flapping && entry.drain.is_none()
     }

@@ -164,7 +164,9 @@ fn by_id(
         Change::RemoveCheck(id) => vec![InstanceChange::RemoveCheck(id)],
         Change::ClearChecks(id) => vec![InstanceChange::ClearChecks(id)],
         Change::ReportCheck(id, health) => vec![InstanceChange::Report(id, health)],
-        Change::Recheck(_) => return Err(ServiceRequestError::Invalid("the role of this host cannot repeat a check".to_owned())),
+        Change::Recheck(_) | Change::ResumeChecked(_) => {
+            return Err(ServiceRequestError::Invalid("the role of this host cannot repeat a check".to_owned()));
+        }
     })
 }
 

@@ -1,0 +1,96 @@
+//! Tells an orderly restart of the daemon from a crash or a reboot. Only after the former are the instances likely to have the same processes.
+//!
+//! The role empties a file when it starts, and writes its state to it when it stops.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use hivemind_sections::catalog::CheckKey;
+use serde::{Deserialize, Serialize};
+
+use super::store::{StoredReport, unix_time, write};
+use crate::health_checks::{Reports, SavedChecks};
+
+const FILE: &str = "host-last-stop.json";
+const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+/// After a longer stop, the results of probes are too old. A report has a lifetime of its own.
+const RESULT_LIFETIME: Duration = Duration::from_mins(1);
+
+/// How the former process has ended.
+pub(super) enum LastStop {
+    /// There was none, or its version did not write the file.
+    Unknown,
+    /// It has crashed, or the machine has rebooted.
+    Crash,
+    Orderly(Handover),
+}
+
+/// All that the host publishes, but has only in its memory.
+pub(super) struct Handover {
+    pub(super) checks: SavedChecks,
+    /// Those in the store can be older, because a repeated report is not always saved.
+    pub(super) reports: Reports,
+    pub(super) labels: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Content {
+    boot_id: Option<String>,
+    /// The time since 1970.
+    stopped_at: Duration,
+    checks: SavedChecks,
+    reports: Vec<(CheckKey, StoredReport)>,
+    labels: Vec<String>,
+}
+
+fn boot_id() -> Option<String> {
+    fs::read_to_string(BOOT_ID).ok()
+}
+
+/// Without a data folder, nothing is stored.
+pub(super) struct LastStopFile(Option<PathBuf>);
+
+impl LastStopFile {
+    pub(super) fn new(folder: Option<&Path>) -> Self {
+        LastStopFile(folder.map(|folder| folder.join(FILE)))
+    }
+
+    /// Reads the file. From now on, it says that this process has crashed.
+    pub(super) async fn take(&self) -> LastStop {
+        let last_stop = self.read();
+        self.replace(b"{}".to_vec()).await;
+        last_stop
+    }
+
+    fn read(&self) -> LastStop {
+        let Some(path) = &self.0 else { return LastStop::Unknown };
+        let bytes = match fs::read(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return LastStop::Unknown,
+            bytes => bytes.unwrap_or_default(),
+        };
+        let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else { return LastStop::Crash };
+        if content.boot_id != boot_id() {
+            return LastStop::Crash;
+        }
+        if unix_time().abs_diff(content.stopped_at) > RESULT_LIFETIME {
+            content.checks.results.clear();
+        }
+        let reports = content.reports.into_iter().map(|(key, report)| (key, report.into_report())).collect();
+        LastStop::Orderly(Handover { checks: content.checks, reports, labels: content.labels })
+    }
+
+    pub(super) async fn save(&self, Handover { checks, reports, labels }: Handover) {
+        let reports = reports.into_iter().map(|(key, report)| (key, StoredReport::new(&report))).collect();
+        let content = Content { boot_id: boot_id(), stopped_at: unix_time(), checks, reports, labels };
+        self.replace(serde_json::to_vec(&content).expect("the state consists of strings, numbers and lists")).await;
+    }
+
+    async fn replace(&self, bytes: Vec<u8>) {
+        if let Some(path) = &self.0
+            && let Err(error) = write(path.clone(), Some(bytes)).await
+        {
+            tracing::warn!(%error, "cannot save the state of the health checks");
+        }
+    }
+}
