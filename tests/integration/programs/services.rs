@@ -95,3 +95,30 @@ fn a_service_reports_itself() {
     host.hivemind(&["service", "report", "worker", "--status", "warning", "--output", "the queue is long"]).success();
     assert_eq!(wait_for_status(&host, "worker", ServiceStatus::Warning).output, "the queue is long");
 }
+
+#[test]
+fn resume_with_wait_ends_a_drain_only_after_a_new_passing_check() {
+    let host = host_with_dns(free_port());
+    let _daemon = host.start_daemon();
+    let health = host.path("health");
+    fs::write(&health, "").unwrap();
+    let script = format!("test -e {} || {{ echo broken release; exit 2; }}", health.display());
+    let options = ["--port", "80", "--check-interval", "1h", "--check-timeout", "30", "--", "/bin/sh", "-c", &script];
+    host.hivemind(&[&["service", "create", "web"], &options[..]].concat()).success();
+    wait_for_status(&host, "web", ServiceStatus::Passing);
+    host.hivemind(&["service", "drain", "web"]).success();
+    fs::remove_file(&health).unwrap();
+    let has_output = || {
+        let failed = host.hivemind(&["service", "resume", "web", "--wait", "--timeout", "1s"]);
+        assert_eq!(failed.status, 1, "{failed:?}");
+        failed.stderr.find("broken release")
+    };
+    wait::until(|| "the output of the check".to_owned(), has_output);
+    wait_for_status(&host, "web", ServiceStatus::Draining);
+    fs::write(&health, "").unwrap();
+    host.hivemind(&["service", "resume", "web", "--wait"]).success();
+    wait_for_status(&host, "web", ServiceStatus::Passing);
+
+    host.hivemind(&["service", "create", "unchecked", "--port", "81"]).success();
+    assert_eq!(host.hivemind(&["service", "resume", "unchecked", "--wait"]).status, 1);
+}

@@ -223,6 +223,12 @@ pub struct ListedInstance {
     /// Whether DNS answers with `host_name` now. Missing if it does not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_in_dns: bool,
+    /// Whether it waits for the first result of a check since its resume, or since the return of its host. Missing if it does not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_check: bool,
+    /// Whether it has failed repeatedly, and has not been stable since. Missing if it has not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub flapping: bool,
     /// Since when its host is down, in milliseconds since 1970. The other fields are the last known ones. Only in lists with `down=true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub down_since_ms: Option<u64>,
@@ -248,6 +254,8 @@ impl From<InstanceDetail> for ListedInstance {
             written_name: None,
             host_name: None,
             only_in_dns: false,
+            awaits_check: false,
+            flapping: false,
             down_since_ms: None,
             site: None,
             distance: None,
@@ -280,10 +288,34 @@ impl ListedInstance {
         let is_withheld = instance.addresses.is_empty() && !self.withheld_addresses.is_empty();
         match &self.host_name {
             Some(name) if self.only_in_dns => Some(format!("its address is the name {name}, which only DNS gives to clients")),
-            Some(_) => Some(instance.state_reason()),
+            Some(_) => Some(self.state_reason()),
             None if is_withheld && instance.status == ServiceStatus::Unknown => Some(instance.state_reason()),
             None if is_withheld => Some(format!("its address is private, and is served only in the site {}", self.site.as_deref()?)),
-            None => instance.left_out().or_else(|| instance.doubt().map(str::to_owned)),
+            None if instance.served => self.doubt().map(str::to_owned),
+            None if instance.addresses.is_empty() => instance.left_out(),
+            None => Some(self.state_reason()),
+        }
+    }
+
+    fn state_reason(&self) -> String {
+        let instance = &self.detail.instance;
+        if self.awaits_check {
+            "it waits for the first result of its health check since it was resumed, or since its host returned".to_owned()
+        } else if self.flapping && instance.status != ServiceStatus::Failing {
+            "it flaps: it has failed repeatedly, and returns when it has been stable for 1 to 8 minutes".to_owned()
+        } else {
+            instance.state_reason()
+        }
+    }
+
+    /// Why clients get the instance although it may not work.
+    pub fn doubt(&self) -> Option<&'static str> {
+        let instance = &self.detail.instance;
+        match instance.doubt() {
+            _ if !instance.served => None,
+            _ if self.awaits_check => Some("no other instance is healthy: it waits for the first result of its health check"),
+            None if self.flapping => Some("too few other instances are healthy: it flaps"),
+            doubt => doubt,
         }
     }
 }

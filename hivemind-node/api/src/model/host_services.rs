@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hivemind_sections::{Health, HealthStatus};
 use serde::{Deserialize, Serialize};
 
 use super::integer::{integer, integer_in, optional_integer};
@@ -227,6 +228,17 @@ pub struct ReportBody {
     pub output: String,
 }
 
+impl From<&Health> for ReportBody {
+    fn from(health: &Health) -> Self {
+        let status = match health.status {
+            HealthStatus::Passing => ReportedStatus::Passing,
+            HealthStatus::Warning => ReportedStatus::Warning,
+            HealthStatus::Failing => ReportedStatus::Failing,
+        };
+        ReportBody { status, output: health.output.clone() }
+    }
+}
+
 /// The optional body when a service is drained.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -269,11 +281,14 @@ pub struct ServiceChangeResult {
     /// Why it may have missed an instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// Only from the routes `check`: the health of each instance with a check, by its id. It is failing until all its checks have new results.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub health: BTreeMap<String, ReportBody>,
 }
 
 impl ServiceChangeResult {
     /// The result with these fields.
     pub fn new(result: HostServicesResult, warning: Option<String>) -> Self {
-        ServiceChangeResult { result, warning }
+        ServiceChangeResult { result, warning, health: BTreeMap::new() }
     }
 }

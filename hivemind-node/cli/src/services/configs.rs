@@ -110,6 +110,8 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
                 true => "yes",
                 false if listed.only_in_dns => "in DNS",
                 false if service.addresses.is_empty() && !listed.withheld_addresses.is_empty() => "not here",
+                false if listed.awaits_check => "no, awaits check",
+                false if listed.flapping => "no, flaps",
                 false => "no",
             };
             let tags: Vec<String> = listed.all_tags().iter().filter_map(|tag| names::dns_part(tag)).collect();

@@ -212,7 +212,7 @@ fn of_instance(listed: &ListedInstance) -> Published {
         data += &format!(", in {site}");
     }
     let only_aboard = !listed.withheld_addresses.is_empty();
-    Published { left_out, doubt: instance.doubt(), only_aboard, ..Published::new(&instance.host, "service", data) }
+    Published { left_out, doubt: listed.doubt(), only_aboard, ..Published::new(&instance.host, "service", data) }
 }
 
 /// `web.service.hive.` for `web.near.hive.`. A service, a tag or a host can also be called `near`.

@@ -1,5 +1,6 @@
 //! Commands for what hosts publish.
 
+mod checked_resume;
 pub(crate) mod configs;
 pub(crate) mod explain;
 pub(crate) mod own_services;

@@ -10,6 +10,7 @@ use hivemind_sections::ServiceSelector;
 use hivemind_sections::catalog::ServiceEntry;
 use serde_json::{Value, json};
 
+use super::checked_resume::wait_until_healthy;
 use super::configs::{ServicesArgs, list_services};
 use crate::cluster::members::wait_for_clients;
 use crate::connection::client::ApiClient;
@@ -63,12 +64,18 @@ Example:
         #[arg(long, value_name = "TEXT", value_parser = Label::new)]
         reason: Option<Label>,
     },
-    /// Send clients to a drained service again
-    #[command(after_help = "Example:\n  hivemind service resume web")]
+    /// Send clients to a drained service again, as soon as it has passed a new health check
+    #[command(after_help = "Example:\n  hivemind service resume web\n  hivemind service resume web --wait")]
     Resume {
         /// Its name or id.
         #[command(flatten)]
         service: ServiceChoice,
+        /// Wait until it has passed that check. If it does not, it stays drained, and the exit status is 1
+        #[arg(long)]
+        wait: bool,
+        /// The longest time to wait
+        #[arg(long, value_name = "TIME", default_value = "1min", value_parser = parse_seconds, requires = "wait")]
+        timeout: u32,
     },
     /// Report the health of a service that has a `check_ttl`
     #[command(after_help = "Example:\n  hivemind service report web --status warning --output \"the disk is almost full\"")]
@@ -187,7 +194,8 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, prin
         ServiceSubcommand::Add(args) => add(client, args, printer).await,
         ServiceSubcommand::Remove { service } => remove(client, service, printer).await,
         ServiceSubcommand::Drain { service, wait, reason } => drain(client, service, reason.as_ref(), *wait, printer).await,
-        ServiceSubcommand::Resume { service } => resume(client, service, printer).await,
+        ServiceSubcommand::Resume { service, wait: false, .. } => resume(client, service, printer).await,
+        ServiceSubcommand::Resume { service, wait: true, timeout } => resume_when_healthy(client, service, *timeout, printer).await,
         ServiceSubcommand::Report { service, status, output } => report(client, service, *status, output, printer).await,
     }
 }
@@ -255,6 +263,12 @@ async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Labe
 async fn resume(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
     let result = change(client, service, "resume").await?;
     printer.result(&result, |result| format!("resumed {}: clients get it again, unless its health check fails\n", names(result)))
+}
+
+async fn resume_when_healthy(client: &ApiClient, service: &ServiceChoice, seconds: u32, printer: &Printer) -> Result<(), CliError> {
+    wait_until_healthy(client, &service.path("check"), seconds).await?;
+    let result = change(client, service, "resume?checked=true").await?;
+    printer.result(&result, |result| format!("resumed {}: it has passed its health check\n", names(result)))
 }
 
 async fn report(

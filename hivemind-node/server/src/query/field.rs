@@ -81,6 +81,12 @@ pub(crate) const LIMIT: Field<usize> = Field {
     default: || usize::from(MAX_PAGE),
 };
 
+pub(crate) const CHECKED: Field<bool> = Field {
+    parameter: Parameter::in_query("checked", "Keep the results of the checks, because the route `check` has just renewed them.", &[Flag]),
+    parse: |text| choice(text, [("false", false), ("true", true)]),
+    default: || false,
+};
+
 pub(crate) const DOWN: Field<bool> = Field {
     parameter: Parameter::in_query("down", "Include what the hosts that are down have published last.", &[Flag]),
     parse: |text| choice(text, [("false", false), ("true", true)]),

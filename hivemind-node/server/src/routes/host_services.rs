@@ -1,5 +1,6 @@
 //! Changes the services of the node's own host. A route selects them by name, or by id. For those by id, the grant `register NAME` is enough.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
@@ -12,7 +13,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::{SERVICES_2, SESSIONS};
 use hivemind_runtime::registry::own_instances;
-use hivemind_sections::catalog::{Change, ChangeRequest, RegistryHost, Requester, ServiceEntry, Target};
+use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, RegistryHost, Requester, ServiceEntry, Target};
 use hivemind_sections::{Health, HealthStatus, ServiceRequestError, ServiceSelector};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -21,8 +22,10 @@ use tokio::time::{timeout, timeout_at};
 use super::member_actions::drain_reason;
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::handler::WithQuery;
 use crate::operation::{Operation, Route};
 use crate::parameter::{Parameter, Rule};
+use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 
 const SERVICE: Parameter = Parameter::in_path(
@@ -70,7 +73,9 @@ pub(super) const ROUTES: &[Route] = &[
         .problems(BODY_PROBLEMS)
         .handled_by(|request| Box::pin(drain(request, Addressing::Name))),
     action("/api/v1/host/services/{service}/resume", "resumeService", "Put a drained service of this node's host back into the answers")
-        .handled_by(|request| Box::pin(resume(request, Addressing::Name))),
+        .handled(&WithQuery(|request, query| Box::pin(resume(request, query, Addressing::Name)))),
+    action("/api/v1/host/services/{service}/check", "checkService", "Start the checks of a service again. A dry run only reads its health")
+        .handled_by(|request| Box::pin(check(request, Addressing::Name))),
     action(
         "/api/v1/host/services/{service}/report",
         "reportService",
@@ -89,7 +94,13 @@ pub(super) const ROUTES: &[Route] = &[
         .optional_json::<DrainBody>()
         .handled_by(|request| Box::pin(drain(request, Addressing::Id))),
     on_instance("/api/v1/host/instances/{id}/resume", "resumeInstance", "Put a drained instance back into the answers")
-        .handled_by(|request| Box::pin(resume(request, Addressing::Id))),
+        .handled(&WithQuery(|request, query| Box::pin(resume(request, query, Addressing::Id)))),
+    on_instance(
+        "/api/v1/host/instances/{id}/check",
+        "checkInstance",
+        "Start the checks of an instance again. A dry run only reads its health",
+    )
+    .handled_by(|request| Box::pin(check(request, Addressing::Id))),
     on_instance("/api/v1/host/instances/{id}/report", "reportInstance", "Set the result of its checks without a URL")
         .required_json::<ReportBody>()
         .handled_by(|request| Box::pin(report(request, Addressing::Id))),
@@ -149,8 +160,26 @@ async fn drain(request: &RequestContext, by: Addressing) -> Result<Response, Api
     send(request, by, Change::Drain(by.target(request)?, Some(reason.unwrap_or_default()))).await
 }
 
-async fn resume(request: &RequestContext, by: Addressing) -> Result<Response, ApiError> {
-    send(request, by, Change::Drain(by.target(request)?, None)).await
+route_query! {
+    struct ResumeQuery {
+        checked: bool = CHECKED,
+    }
+}
+
+async fn resume(request: &RequestContext, query: &ResumeQuery, by: Addressing) -> Result<Response, ApiError> {
+    let target = by.target(request)?;
+    let change = if query.checked { Change::ResumeChecked(target) } else { Change::Drain(target, None) };
+    send(request, by, change).await
+}
+
+async fn check(request: &RequestContext, by: Addressing) -> Result<Response, ApiError> {
+    send(request, by, Change::Recheck(by.target(request)?)).await
+}
+
+/// The health of the instances with a check, by their ids.
+fn health_by_id(services: &HostServices) -> BTreeMap<String, ReportBody> {
+    let health_of = |entry: &ServiceEntry| Health::worst(services.checks_of(entry).map(|(_, check)| check));
+    services.entries.iter().filter_map(|entry| Some((entry.key().to_string(), ReportBody::from(&health_of(entry)?)))).collect()
 }
 
 async fn report(request: &RequestContext, by: Addressing) -> Result<Response, ApiError> {
@@ -180,11 +209,15 @@ fn requester(request: &RequestContext, by: Addressing) -> Requester {
 
 /// The instances of the registry on this host that a change may concern. The error says why they are not known.
 async fn in_registry(request: &RequestContext, view: &View, change: &Change) -> Result<Vec<ServiceEntry>, String> {
-    let service = match change {
-        Change::Drain(Target::Named(service), _) | Change::Remove(Target::Named(service)) => Some(service.clone()),
-        Change::Drain(Target::Id(id), _) | Change::Remove(Target::Id(id)) => {
-            id.parse().ok().filter(|id: &ServiceSelector| id.port.is_some())
-        }
+    let target = match change {
+        Change::Drain(target, _) | Change::Remove(target) | Change::ResumeChecked(target) => target,
+        // They have no checks, and a client repeats this while it waits, so it does not ask the voters.
+        Change::Recheck(_) => return Ok(RegistryHost::of(view, view.node).unwrap_or_default().entries),
+        _ => return Ok(Vec::new()),
+    };
+    let service = match target {
+        Target::Named(service) => Some(service.clone()),
+        Target::Id(id) => id.parse().ok().filter(|id: &ServiceSelector| id.port.is_some()),
         _ => None,
     };
     let Some((service, own)) = service.zip(view.member(view.node)) else { return Ok(Vec::new()) };
@@ -222,7 +255,11 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
         tracing::info!(services = concerned.join(","), change, "changed the services of this host over HTTP");
     }
     let services = if by == Addressing::Id { vec![request.path_parameter(0).to_owned()] } else { concerned };
-    request.respond(&*request.view_after_change()?, &ServiceChangeResult::new(HostServicesResult { services, dry_run }, warning))
+    let mut result = ServiceChangeResult::new(HostServicesResult { services, dry_run }, warning);
+    if matches!(change, Change::Recheck(_)) {
+        result.health = health_by_id(&response.services);
+    }
+    request.respond(&*request.view_after_change()?, &result)
 }
 
 fn logged_name(change: &Change) -> Option<&'static str> {
@@ -230,7 +267,7 @@ fn logged_name(change: &Change) -> Option<&'static str> {
         Change::Define(_) => Some("added"),
         Change::Remove(_) => Some("removed"),
         Change::Drain(_, Some(_)) => Some("drained"),
-        Change::Drain(_, None) => Some("resumed"),
+        Change::Drain(_, None) | Change::ResumeChecked(_) => Some("resumed"),
         // A service reports itself every few seconds.
         _ => None,
     }

@@ -199,6 +199,8 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
     for listed in services.values().take(MAX_ROWS) {
         let service = &listed.detail.instance;
         let (class, state) = match service.status {
+            _ if listed.awaits_check => ("wait", "awaits its health check"),
+            _ if listed.flapping => ("bad", "flaps"),
             ServiceStatus::Unknown => state(service.state),
             ServiceStatus::Passing => ("good", "passing"),
             ServiceStatus::Failing => ("bad", "health check fails"),

@@ -4,13 +4,11 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_api::model::{
-    self, InstanceDetail, InstanceIdentity, ListedInstance, ReportBody, ReportedStatus, ServiceInstance, ServiceStatus,
-};
+use hivemind_api::model::{self, InstanceDetail, InstanceIdentity, ListedInstance, ReportBody, ServiceInstance, ServiceStatus};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
+use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent};
-use hivemind_sections::{Health, HealthStatus};
 
 use super::members::{labels_of, state};
 
@@ -68,25 +66,20 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
         // The key is part of a cursor, which is short.
         key += &format!("/{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(id));
     }
-    let checks = host.services.checks_of(entry).map(|(id, check)| (id.clone(), report_json(&check.health))).collect();
+    let checks = host.services.checks_of(entry).map(|(id, check)| (id.clone(), ReportBody::from(&check.health))).collect();
     let identity = InstanceIdentity { id: found.id, all_tags: entry.tags.clone(), meta: entry.meta.clone(), checks };
     let mut listed = ListedInstance::from(InstanceDetail { instance, reason: None, identity: Some(identity) });
     listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());
     listed.host_name = found.host_name.map(str::to_owned);
     listed.site.clone_from(&host.placement.site);
+    if !matches!(status, ServiceStatus::Maintenance | ServiceStatus::Draining | ServiceStatus::Unknown) {
+        listed.awaits_check = host.services.awaits_check(entry);
+        listed.flapping = host.services.is_flapping(entry);
+    }
     listed.labels = labels_of(host);
     listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);
     listed.withheld_addresses = found.withheld_addresses;
     Candidate { key, readiness, listed }
-}
-
-fn report_json(health: &Health) -> ReportBody {
-    let status = match health.status {
-        HealthStatus::Passing => ReportedStatus::Passing,
-        HealthStatus::Warning => ReportedStatus::Warning,
-        HealthStatus::Failing => ReportedStatus::Failing,
-    };
-    ReportBody { status, output: health.output.clone() }
 }
 
 /// The status, and why it is drained or what the health check has found.
