@@ -5,7 +5,10 @@ use std::str::FromStr;
 use thiserror::Error;
 
 use crate::ids::PublicKey;
-use crate::wire::run::MethodName;
+use crate::wire::run::{MethodName, SHELL_COMMAND};
+
+/// In a rule, this name allows a key to use its other methods in rollouts.
+pub(super) const ROLLOUT: &str = "rollout";
 
 /// Allows one signing key to use a method. As text: `METHOD=KEY`, or `*=KEY` for all methods.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,4 +39,10 @@ impl FromStr for AllowRule {
 /// The keys that may use a method.
 pub fn allowed_keys<'a>(rules: &'a [AllowRule], method: &'a MethodName) -> impl Iterator<Item = PublicKey> + 'a {
     rules.iter().filter(move |rule| rule.method.as_ref().is_none_or(|allowed| allowed == method)).map(|rule| rule.key)
+}
+
+/// Whether a key may drain the services of the host. A key for one narrow method, such as a backup, must not be able to stop them.
+pub(super) fn allows_rollouts(rules: &[AllowRule], key: PublicKey) -> bool {
+    let is_sufficient = |method: &MethodName| matches!(method.as_str(), SHELL_COMMAND | ROLLOUT);
+    rules.iter().any(|rule| rule.key == key && rule.method.as_ref().is_none_or(is_sufficient))
 }

@@ -12,6 +12,7 @@ use imbl::OrdSet;
 
 use super::departures::{Departures, VacatedNames, end_of_gone_target};
 use super::relay::{report_digest, step_digest};
+use super::rollout_turns::RolloutTurns;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::frame::Channel;
@@ -210,6 +211,7 @@ impl Dispatcher {
         self.trees.retain(|id, _| view.runs.run(*id).is_some_and(|run| !run.summary().has_ended()));
         let (mut revoked, mut busy, mut open_targets) = (Vec::new(), BTreeSet::new(), 0);
         let mut has_gone_targets = false;
+        let mut rollouts = RolloutTurns::default();
         for run in view.runs.open_runs() {
             let (summary, spec) = (run.summary(), run.summary().spec());
             let is_revoked = view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
@@ -220,6 +222,7 @@ impl Dispatcher {
             let gives_up = view.leader == ctx.node && summary.cancellation.as_ref().is_some_and(|cancellation| cancellation.is_forced);
             let continued = |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
             let (mut free_slots, mut due) = (run.free_slots(), BTreeMap::new());
+            let candidates = rollouts.candidates(run, view);
             for (host, state) in run.open_targets() {
                 open_targets += 1;
                 if view.is_vacated(host) && !ctx.settings.has_bug(InjectedBug::InheritedRuns) {
@@ -244,7 +247,7 @@ impl Dispatcher {
                 }
                 let is_next = busy.insert((&spec.method, &spec.domain, node));
                 let step = match state {
-                    TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() => Step::Offer,
+                    TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() && candidates.contains(host) => Step::Offer,
                     TargetState::Waiting | TargetState::Ended(_) => continue,
                     TargetState::Taken { token } => continued(*token),
                     TargetState::Running => continued(0),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::allow_list::{AllowRule, allowed_keys};
+use super::allow_list::{AllowRule, ROLLOUT, allowed_keys, allows_rollouts};
 use super::journal::Journal;
 use crate::bounded_map::BoundedMap;
 use crate::duration_text;
@@ -150,6 +150,9 @@ impl Executor {
         let method = &request.spec.method;
         if !allowed_keys(rules, method).any(|allowed| allowed == key) {
             return Err(format!("this host does not allow the method for this key; add \"{method}={key}\" to its `allow` in [commands]"));
+        }
+        if request.spec.rollout.is_some() && !allows_rollouts(rules, key) {
+            return Err(format!("this host does not allow rollouts for this key; add \"{ROLLOUT}={key}\" to its `allow` in [commands]"));
         }
         if !order.run.has_valid_signature(&*self.keys) && !self.settings.has_bug(InjectedBug::UnverifiedRun) {
             return Err("the signature of the run is wrong".to_owned());

@@ -15,6 +15,7 @@
 //! | module | runs on | job |
 //! |---|---|---|
 //! | `dispatcher` | voters | sends steps until the targets have ended, and proposes their reports in batches |
+//! | `rollout_turns` | voters | orders the rollouts of a service, and their hosts |
 //! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
 //! | `questions` | all members | asks voters for the admitted hosts, and through them for output |
@@ -27,6 +28,7 @@ mod executor;
 mod journal;
 mod questions;
 mod relay;
+mod rollout_turns;
 #[cfg(test)]
 mod tests;
 

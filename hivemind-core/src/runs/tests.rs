@@ -13,7 +13,7 @@ use crate::settings::Settings;
 use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::host_selector::{HostDescription, MAX_DESCRIPTION_BYTES};
-use crate::wire::run::{End, Progress, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult, TargetState};
+use crate::wire::run::{End, Progress, Rollout, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult, TargetState};
 use crate::wire::run_order::{Order, Step};
 use crate::wire::target_tree::TargetTree;
 
@@ -224,6 +224,35 @@ fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
     assert_eq!(region.states(second), ["interrupted", "expired", "expired"]);
     let audit = region.0.streams().find(|stream| stream.name.as_str() == "runs").unwrap();
     assert_eq!(audit.records, 2 + 6, "one record for each run and each result");
+}
+
+#[test]
+fn two_rollouts_of_one_service_never_work_at_the_same_time() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
+    let first = region.send(1, spec.clone());
+    let second = region.send(2, spec);
+    region.report(first, "web1", done(0));
+    region.report(first, "web2", TAKEN);
+    region.report(second, "web1", TAKEN);
+    assert_eq!(region.states(second), ["waiting"; 3]);
+    region.report(first, "web2", done(0));
+    region.report(second, "web1", TAKEN);
+    region.report(first, "web3", TAKEN);
+    assert_eq!(region.states(first), ["done", "done", "waiting"]);
+    assert_eq!(region.states(second), ["taken", "waiting", "waiting"]);
+}
+
+#[test]
+fn the_signature_covers_the_rollout() {
+    let mut host = TestHost::new("web1");
+    let signed = sign(1, RunSpec::program(["true"]).with_rollout(Rollout::new("web")));
+    for rollout in [None, Some(Rollout::new("db"))] {
+        let mut changed = signed.clone();
+        changed.request.spec.rollout = rollout;
+        assert_eq!(host.run(&offer(changed)), "declined");
+    }
+    assert_eq!(host.run(&offer(signed)), "running");
 }
 
 #[test]

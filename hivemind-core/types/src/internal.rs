@@ -1,6 +1,7 @@
 //! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 
 pub use crate::released::operations::check_encoding;
+pub use crate::wire::rollout::drained_label;
 
 /// Deserializes a free text from another node as short, printable ASCII.
 ///

@@ -6,7 +6,7 @@ use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::imbl_serde;
-use hivemind_types::wire::run::{End, Progress, RunId, RunSpec, SignedRun, TargetResult, TargetState};
+use hivemind_types::wire::run::{End, Progress, Rollout, RunId, RunSpec, SignedRun, TargetResult, TargetState};
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
@@ -106,7 +106,8 @@ impl Run {
         let targets = open.iter().zip(1..).map(waiting).collect();
         let (count, spec) = (open.len() as u64, &signed.request.spec);
         let expires = Timestamp(now.0.saturating_add(spec.expires_ms));
-        let abandoned_at = Timestamp(now.0.saturating_add(spec.expires_ms + spec.timeout_ms + REPORT_GRACE_MS));
+        let rollout_ms = spec.rollout.as_ref().map_or(0, Rollout::total_ms);
+        let abandoned_at = Timestamp(now.0.saturating_add(spec.expires_ms + spec.timeout_ms + rollout_ms + REPORT_GRACE_MS));
         let bytes = spec.size() as u64 + (count + 2) * TARGET_BYTES;
         let (active, succeeded, failed, cancellation) = (0, 0, 0, None);
         let summary = RunSummary {
@@ -160,7 +161,13 @@ impl Run {
     /// Whether a host must end this run before it takes a later one with this command.
     pub(crate) fn blocks(&self, host: &NodeName, later: &RunSpec) -> bool {
         let own = self.summary.spec();
-        (&own.method, &own.domain) == (&later.method, &later.domain) && self.open.contains(host)
+        let has_same_subject = (&own.method, &own.domain) == (&later.method, &later.domain);
+        (has_same_subject || self.rolls_out_same_service(later)) && self.open.contains(host)
+    }
+
+    /// Whether both this run and another command are rollouts of one service.
+    pub(crate) fn rolls_out_same_service(&self, other: &RunSpec) -> bool {
+        matches!((&self.summary.spec().rollout, &other.rollout), (Some(own), Some(other)) if own.service == other.service)
     }
 
     /// The state that a report leads to. `None` if it says nothing new.

@@ -9,6 +9,9 @@ pub(super) const SESSIONS: &[&str] = &[feature::SESSIONS, RECORDS_2];
 pub(super) const PACED: &[&str] = &[RECORDS_3, feature::SESSIONS, RECORDS_2];
 pub(super) const QUEUES: &[&str] = &[SITES, RECORDS_3, feature::SESSIONS, RECORDS_2];
 
+/// Rollouts need none of the features above.
+pub(super) const ROLLOUTS: &[&str] = &[feature::V0_1_3];
+
 /// The rules of a region, in the order in which features have added them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rules {

@@ -12,7 +12,7 @@ use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
 use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
-use super::features::{NONE, PACED, QUEUES, Rules, SESSIONS, VERSIONS};
+use super::features::{NONE, PACED, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
@@ -134,7 +134,7 @@ requests! {
 
     /// Changes the runs. If it sends one, the revision in the reply is its id.
     Runs { command: RunCommand } -> Option<Written> {
-        wire: released, features: NONE, right: OwnRules, retry: AtMostOnce
+        wire: released, features: if command.sends_rollout() { ROLLOUTS } else { NONE }, right: OwnRules, retry: AtMostOnce
     }
 
     /// Takes lost records from a backup, and ignores others. The reply counts them.

@@ -122,6 +122,10 @@ pub enum RunError {
 }
 
 impl RunCommand {
+    pub(crate) fn sends_rollout(&self) -> bool {
+        matches!(self, RunCommand::Send { run, .. } if run.request.spec.rollout.is_some())
+    }
+
     /// Checks the grants of the sender. Returns whether it is who the command says.
     pub(crate) fn check_access(&self, access: &Access<'_>) -> Result<bool, AccessError> {
         let may_write_as = |author: &str| access.check(Right::Write, RUNS_STREAM).map(|()| access.may_act_as(author, RUNS_STREAM));

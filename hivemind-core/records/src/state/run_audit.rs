@@ -17,6 +17,9 @@ struct Sent<'a> {
     folder: Option<&'a str>,
     /// Only the names, since the values may be secret.
     variables: Vec<&'a str>,
+    /// The service of a rollout.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rollout: Option<&'a str>,
     target_count: u32,
     targets: Vec<&'a str>,
 }
@@ -46,6 +49,7 @@ pub(crate) fn sent(run: &Run) -> NewRecord {
         user: spec.user.as_deref(),
         folder: spec.folder.as_deref(),
         variables: spec.environment.iter().map(|(name, _)| name.as_str()).collect(),
+        rollout: spec.rollout.as_ref().map(|rollout| rollout.service.as_str()),
         target_count: summary.targets,
         targets: run.targets().keys().take(MAX_NAMED_TARGETS).map(NodeName::as_str).collect(),
     };

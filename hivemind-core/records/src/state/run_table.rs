@@ -91,10 +91,18 @@ impl RunTable {
         self.hosts.get(host).map(AsRef::as_ref)
     }
 
-    /// The earlier run that a host must end before it takes `run`.
+    /// The run for which a host must wait before it takes `run`.
     fn blocker(&self, run: &Run, host: &NodeName) -> Option<RunId> {
         let mut earlier = self.open_runs().take_while(|other| other.summary().id < run.summary().id);
-        earlier.find(|other| other.blocks(host, run.summary().spec())).map(|other| other.summary().id)
+        earlier.find(|other| other.blocks(host, run.summary().spec())).or_else(|| self.active_rollout(run)).map(|other| other.summary().id)
+    }
+
+    /// Another rollout that works on the service of `run`. Together, they would drain more hosts than either allows.
+    fn active_rollout(&self, run: &Run) -> Option<&Run> {
+        let own = run.summary();
+        own.spec().rollout.as_ref()?;
+        self.open_runs()
+            .find(|other| other.summary().id != own.id && other.summary().active > 0 && other.rolls_out_same_service(own.spec()))
     }
 
     /// Applies a command. A new run gets the id `next`. Returns the id of the run that was sent.

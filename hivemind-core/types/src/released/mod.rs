@@ -6,8 +6,9 @@
 //! | a hold on a feature | a credential | `feature_hold` |
 //! | the site of a host | names among its features | `location` |
 //! | the refusal of another site | the text of an invalid request | `refusal` |
+//! | the rollout of a run | a variable with an invalid name | `run_spec` |
 //!
-//! These bytes never change, and the list never grows. Other modules only export these items under their released paths.
+//! These bytes never change, and only a field of a signed run may join the list. Other modules only export these items under their released paths.
 
 pub(crate) mod command;
 pub mod feature_hold;
@@ -15,3 +16,4 @@ pub mod later_command;
 mod location;
 pub(crate) mod operations;
 pub(crate) mod refusal;
+mod run_spec;

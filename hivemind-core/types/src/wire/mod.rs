@@ -19,6 +19,7 @@ pub mod member_info;
 pub(crate) mod operation_layout;
 pub mod recovery;
 pub mod region;
+pub(crate) mod rollout;
 pub mod run;
 pub mod run_order;
 pub mod site;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::codec;
+pub use super::rollout::Rollout;
 use crate::ids::{ClusterId, Digest256, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature};
 use crate::time::Timestamp;
@@ -29,6 +30,8 @@ pub const MAX_OUTPUT_BYTES: u64 = 1 << 30;
 pub const MAX_EXCERPT_BYTES: usize = 256;
 /// The maximum length of [`TargetResult::reason`] in bytes.
 const MAX_REASON_BYTES: usize = 400;
+/// The default expiry of a rollout, in milliseconds.
+const ROLLOUT_EXPIRY_MS: u64 = 24 * 3_600_000;
 
 /// The name of a method or domain: 1 to 32 characters of `a-z`, `0-9`, `-` and `_`.
 pub type MethodName = SectionKind;
@@ -59,7 +62,7 @@ impl FromStr for RunId {
 }
 
 /// What the targets of a run do.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RunSpec {
     /// The method that handles the command.
@@ -92,6 +95,8 @@ pub struct RunSpec {
     pub stop_after: u32,
     /// How often a target starts the command again if a crash has interrupted it.
     pub retries: u8,
+    /// The service that each target drains for the command. It needs the feature `v0-1-3`.
+    pub rollout: Option<Rollout>,
 }
 
 /// Why a [`RunSpec`] is invalid. The caller is at fault.
@@ -142,12 +147,19 @@ impl RunSpec {
             at_once: 0,
             stop_after: 0,
             retries: 0,
+            rollout: None,
         }
     }
 
     /// A program with its arguments.
     pub fn program<S: Into<String>>(command: impl IntoIterator<Item = S>) -> Self {
         RunSpec::new(MethodName::new(SHELL_COMMAND).expect("a valid name"), command)
+    }
+
+    /// The same command as a rollout: on one host after the other, until the first failure, and with an expiry of one day.
+    #[must_use]
+    pub fn with_rollout(self, rollout: Rollout) -> Self {
+        RunSpec { rollout: Some(rollout), at_once: 1, stop_after: 1, expires_ms: ROLLOUT_EXPIRY_MS, ..self }
     }
 
     /// The subject of the command for one target.
@@ -169,6 +181,7 @@ impl RunSpec {
         let mut texts = self.arguments.iter().chain(&self.user).chain(&self.folder).chain(variables);
         let is_shell_command = self.method.as_str() == SHELL_COMMAND;
         let is_duration = |ms: u64| ms > 0 && Duration::from_millis(ms) <= MAX_DURATION;
+        let has_invalid_times = |rollout: &Rollout| !is_duration(rollout.healthy_timeout_ms) || !is_duration(rollout.total_ms());
         let has_limits = self.max_memory.or(self.max_file_size).or(self.max_processes).is_some();
         let is_variable =
             |name: &str| name.starts_with(|c: char| !c.is_ascii_digit()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
@@ -185,7 +198,7 @@ impl RunSpec {
             || self.environment.iter().any(|(name, _)| !is_variable(name))
         {
             Err(RunSpecError::Environment)
-        } else if !is_duration(self.timeout_ms) || !is_duration(self.expires_ms) {
+        } else if !is_duration(self.timeout_ms) || !is_duration(self.expires_ms) || self.rollout.as_ref().is_some_and(has_invalid_times) {
             Err(RunSpecError::Duration)
         } else if self.max_output > MAX_OUTPUT_BYTES {
             Err(RunSpecError::Output)
@@ -420,6 +433,7 @@ mod tests {
             (RunSpec { folder: Some("tmp".into()), ..valid.clone() }, RunSpecError::Environment),
             (RunSpec { environment: vec![("A=".into(), String::new())], ..valid.clone() }, RunSpecError::Environment),
             (RunSpec { expires_ms: u64::MAX, ..valid.clone() }, RunSpecError::Duration),
+            (valid.clone().with_rollout(Rollout { drain_time_ms: u64::MAX, ..Rollout::new("web") }), RunSpecError::Duration),
             (RunSpec { max_output: u64::MAX, ..valid }, RunSpecError::Output),
         ];
         for (spec, error) in cases {
