@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt as _;
 
 use hivemind_sections::ServiceRequestError::{self, Conflict, Forbidden, Invalid, NotFound};
-use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, ServiceEntry, ServiceKey, Target};
+use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, RolloutStage, ServiceEntry, ServiceKey, Target};
 use hivemind_sections::limits::short_line;
 use hivemind_sections::{DEFAULT_WEIGHT, Health, HealthStatus, ServiceSelector};
 use hivemind_types::ids::NodeName;
@@ -76,6 +76,7 @@ impl Draft<'_> {
             Change::Put(entry) => self.put(*entry),
             Change::Remove(target) => self.remove(&target),
             Change::Drain(target, reason) => self.drain(&target, reason.as_deref()),
+            Change::Rollout(service, stage) => self.roll_out(service, stage),
             Change::Report(target, health) => self.report(&target, health),
             Change::PutCheck(key, check) => self.put_check(key, *check),
             Change::RemoveCheck(id) => self.remove_check(&id),
@@ -279,15 +280,38 @@ impl Draft<'_> {
         Ok(())
     }
 
+    fn roll_out(&mut self, service: String, stage: RolloutStage) -> Result<(), ServiceRequestError> {
+        self.authorize(Source::Files, &ServiceEntry::new(&service, 0))?;
+        self.effects.keeps_results = true;
+        self.effects.registrations.rollout_drains.set(service, stage);
+        Ok(())
+    }
+
     fn drain(&mut self, target: &Target, reason: Option<&str>) -> Result<(), ServiceRequestError> {
-        for (source, entry) in self.select(target)? {
-            let Registrations { drains, registry_drains, .. } = &mut self.effects.registrations;
+        let selected = self.select(target);
+        // A broken release may have removed the instances that its rollout has drained.
+        let is_published = selected.iter().flatten().any(|(source, _)| *source != Source::Registry);
+        if let (Target::Named(service), None) = (target, reason)
+            && !is_published
+            && self.effects.registrations.rollout_drains.resume_missing(service)
+        {
+            self.authorize(Source::Files, &ServiceEntry::new(&service.name, 0))?;
+            if matches!(selected, Err(NotFound(_))) {
+                self.effects.concerned.push(service.clone());
+                return Ok(());
+            }
+        }
+        for (source, entry) in selected? {
+            let Registrations { with_id, drains, registry_drains, rollout_drains } = &mut self.effects.registrations;
             let key = entry.key();
             if source != Source::Registry || !self.effects.concerned.contains(&(&entry).into()) {
                 self.effects.concerned.push((&entry).into());
             }
             let Some(reason) = reason else {
                 drains.remove(&key);
+                if source != Source::Registry {
+                    rollout_drains.resume(&entry, self.in_files.entries.iter().chain(&with_id.entries));
+                }
                 if entry.id.is_none() {
                     registry_drains.remove(&key.to_string());
                 }

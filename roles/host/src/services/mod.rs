@@ -4,6 +4,7 @@ mod draft;
 mod last_stop;
 mod registered_file;
 mod registrations;
+mod rollout_drains;
 mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -133,9 +134,9 @@ impl OwnServices {
         Some(services)
     }
 
-    /// The damaged files.
+    /// The damaged files, and the drains of failed rollouts.
     pub(crate) fn problems(&self) -> impl Iterator<Item = String> {
-        self.store.damage.iter().chain(&self.store.lost_drains).cloned()
+        self.store.damage.iter().chain(&self.store.lost_drains).cloned().chain(self.registrations.rollout_drains.problems())
     }
 
     /// Continues with a new content of the host files.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use hivemind_sections::ServiceRequestError;
 use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey};
 
+use super::rollout_drains::RolloutDrains;
 use crate::file::check_url::{CheckUrl, Scheme};
 use crate::file::{ServiceDefinitions, check_request};
 
@@ -21,6 +22,7 @@ pub(super) struct Registrations {
     pub(super) drains: BTreeMap<ServiceKey, String>,
     /// See [`HostServices::registry_drains`]. They outlast their entries, because a program registers again when it restarts.
     pub(super) registry_drains: BTreeMap<String, String>,
+    pub(super) rollout_drains: RolloutDrains,
 }
 
 impl Registrations {
@@ -69,6 +71,7 @@ impl Registrations {
             entry.drain = self.drains.get(&entry.key()).cloned();
         }
         services.registry_drains.clone_from(&self.registry_drains);
+        self.rollout_drains.add_to(&mut services);
         services
     }
 }

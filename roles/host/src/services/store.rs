@@ -17,6 +17,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
 use super::registrations::{Registrations, validate_check};
+use super::rollout_drains::RolloutDrains;
 use crate::file::{HostDefinition, HostFile, ServiceDefinitions};
 use crate::health_checks::{Report, Reports};
 
@@ -78,6 +79,8 @@ struct StateFile {
     drain_reasons: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     drained_in_registry: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "RolloutDrains::is_empty")]
+    drained_by_rollouts: RolloutDrains,
     reports: BTreeMap<String, StoredReport>,
 }
 
@@ -186,7 +189,7 @@ fn read_instances(path: &Path) -> Result<Registrations, Box<dyn Error>> {
     services.checks.iter().try_for_each(|(key, check)| validate_check(key, check))?;
     services.without_results().check_size()?;
     let drains = file.instances.into_iter().filter_map(|(id, instance)| Some((ServiceKey::Id(id), instance.drain?)));
-    Ok(Registrations { with_id: Arc::new(services), drains: drains.collect(), registry_drains: BTreeMap::new() })
+    Ok(Registrations { with_id: Arc::new(services), drains: drains.collect(), ..Registrations::default() })
 }
 
 impl Store {
@@ -203,6 +206,7 @@ impl Store {
             registrations.drains.extend(service_key(text).map(|key| (key, state.drain_reasons.remove(text).unwrap_or_default())));
         }
         registrations.registry_drains = state.drained_in_registry;
+        registrations.rollout_drains = state.drained_by_rollouts;
         let mut reports: Reports =
             state.reports.into_iter().filter_map(|(text, report)| Some((check_key(&text)?, report.into_report()))).collect();
         // Without these reports, the checks fail until the next ones.
@@ -285,7 +289,11 @@ fn instances_file(registrations: &Registrations) -> (&'static str, Vec<u8>) {
 }
 
 fn state_files(registrations: &Registrations, reports: &Reports) -> [(&'static str, Vec<u8>); 2] {
-    let mut state = StateFile { drained_in_registry: registrations.registry_drains.clone(), ..StateFile::default() };
+    let mut state = StateFile {
+        drained_in_registry: registrations.registry_drains.clone(),
+        drained_by_rollouts: registrations.rollout_drains.clone(),
+        ..StateFile::default()
+    };
     for (key, reason) in registrations.drains.iter().filter(|(key, _)| registrations.entry(key).is_none()) {
         state.drained.insert(service_text(key));
         if !reason.is_empty() {

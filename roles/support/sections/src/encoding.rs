@@ -6,7 +6,7 @@
 //! | only its limits | the same, and each instance with newer options once more in the field `model`, which 0.1.1 ignores |
 //! | neither | [`COMPRESSED`], and the JSON of the model with DEFLATE (RFC 1951). 0.1.1 reports it as invalid |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
@@ -45,6 +45,8 @@ struct PlainSection {
     #[serde(skip_serializing_if = "is_default")]
     registry_drains: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "is_default")]
+    rollout_drains: BTreeSet<String>,
+    #[serde(skip_serializing_if = "is_default")]
     labels: Vec<String>,
     /// The instances about which the other fields cannot say all, by their positions in `services` and then `instances`.
     #[serde(skip_serializing_if = "is_default")]
@@ -63,6 +65,7 @@ impl PlainSection {
             checks,
             check_kinds,
             registry_drains: host.registry_drains.clone(),
+            rollout_drains: host.rollout_drains.clone(),
             labels: host.labels.clone(),
             model: Vec::new(),
         }
@@ -86,6 +89,7 @@ impl PlainSection {
         let mut host = HostServices::from(list);
         host.entries.splice(..0, plain);
         host.registry_drains = self.registry_drains;
+        host.rollout_drains = self.rollout_drains;
         host.labels = self.labels;
         for (position, entry) in self.model {
             *host.entries.get_mut(position).ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? = entry;

@@ -3,6 +3,7 @@
 use hivemind_types::ids::Seq;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Grants;
+use hivemind_types::wire::run::RunId;
 use serde_json::{Map, Value};
 use thiserror::Error;
 
@@ -48,6 +49,20 @@ pub enum Change {
     Recheck(Target),
     /// Resumes instances, and keeps their results. Send it when they have passed a [`Recheck`](Self::Recheck).
     ResumeChecked(Target),
+    /// Drains or resumes the service with this label for a rollout. The drains of operators, and instances of the registry, stay as they are.
+    Rollout(String, RolloutStage),
+}
+
+/// How far a rollout has got on a host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RolloutStage {
+    /// This run needs the service drained.
+    Running(RunId),
+    /// This run has left it drained, which is a problem.
+    Failed(RunId),
+    /// The drain of any rollout ends. The checks keep their results, because the rollout has waited for fresh ones.
+    Ended,
 }
 
 /// The client of a request. The default may change all services, but not add a check that runs a program.

@@ -23,6 +23,9 @@ pub struct HostServices {
     /// The drained instances that only the registry has, by the text of their [key](ServiceKey), with the reason.
     #[serde(skip_serializing_if = "is_default")]
     pub registry_drains: BTreeMap<String, String>,
+    /// The labels of the services that a rollout has drained, also of those without an instance.
+    #[serde(skip_serializing_if = "is_default")]
+    pub rollout_drains: BTreeSet<String>,
     /// The labels in the settings of the host: `edge`, `rack=a7`.
     #[serde(skip_serializing_if = "is_default")]
     pub labels: Vec<String>,

@@ -15,7 +15,7 @@ mod placement;
 mod registry_host;
 mod selector;
 
-pub use change::{Change, ChangeRequest, ChangeResponse, Requester, ServiceRequestError, Target};
+pub use change::{Change, ChangeRequest, ChangeResponse, Requester, RolloutStage, ServiceRequestError, Target};
 pub use check::{CheckSpec, CheckState, Probe, Redirects, UrlProbe};
 pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};
 pub use host::{CatalogHost, CatalogInstance, Readiness, name_of_address};

@@ -164,6 +164,7 @@ fn by_id(
         Change::RemoveCheck(id) => vec![InstanceChange::RemoveCheck(id)],
         Change::ClearChecks(id) => vec![InstanceChange::ClearChecks(id)],
         Change::ReportCheck(id, health) => vec![InstanceChange::Report(id, health)],
+        Change::Rollout(..) => return Err(ServiceRequestError::Invalid("the role of this host does not support rollouts".to_owned())),
         Change::Recheck(_) | Change::ResumeChecked(_) => {
             return Err(ServiceRequestError::Invalid("the role of this host cannot repeat a check".to_owned()));
         }

@@ -1,0 +1,79 @@
+//! The drains that rollouts have made. They are apart from those of operators, so a rollout can end only its own.
+//!
+//! Such a drain is about a whole service. So it also covers an instance that the new release registers again, or under another id.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hivemind_sections::ServiceSelector;
+use hivemind_sections::catalog::{HostServices, RolloutStage, ServiceEntry, names};
+use hivemind_types::wire::run::RunId;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct RolloutDrain {
+    run: RunId,
+    /// The ids of the instances that an operator has resumed.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    resumed: BTreeSet<String>,
+    /// Whether the rollout is going to end the drain. It may not have survived a restart.
+    #[serde(skip)]
+    is_running: bool,
+}
+
+/// The drains by the labels of their services.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct RolloutDrains(BTreeMap<String, RolloutDrain>);
+
+impl RolloutDrains {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn set(&mut self, service: String, stage: RolloutStage) {
+        match stage {
+            RolloutStage::Running(run) => self.0.insert(service, RolloutDrain { run, resumed: BTreeSet::new(), is_running: true }),
+            RolloutStage::Failed(run) => self.0.insert(service, RolloutDrain { run, resumed: BTreeSet::new(), is_running: false }),
+            _ => self.0.remove(&service),
+        };
+    }
+
+    /// An operator resumes one of `all` instances of the host.
+    pub(super) fn resume<'a>(&mut self, entry: &ServiceEntry, all: impl Iterator<Item = &'a ServiceEntry>) {
+        let service = entry.label();
+        let Some(drain) = self.0.get_mut(&service) else { return };
+        drain.resumed.insert(entry.key().to_string());
+        if all.filter(|other| other.label() == service).all(|other| drain.resumed.contains(&other.key().to_string())) {
+            self.0.remove(&service);
+        }
+    }
+
+    /// An operator resumes a service without instances. Returns whether a rollout had drained it.
+    pub(super) fn resume_missing(&mut self, service: &ServiceSelector) -> bool {
+        service.port.is_none() && self.0.remove(&names::label(&service.name)).is_some()
+    }
+
+    /// The reason of an operator has priority, because that drain lasts longer.
+    pub(super) fn add_to(&self, services: &mut HostServices) {
+        if self.is_empty() {
+            return;
+        }
+        services.rollout_drains = self.0.keys().cloned().collect();
+        for entry in &mut services.entries {
+            if let Some(drain) = self.0.get(&entry.label())
+                && !drain.resumed.contains(&entry.key().to_string())
+            {
+                entry.drain.get_or_insert_with(|| format!("rollout {}", drain.run));
+            }
+        }
+    }
+
+    pub(super) fn problems(&self) -> impl Iterator<Item = String> {
+        self.0.iter().filter(|(_, drain)| !drain.is_running).map(|(service, RolloutDrain { run, .. })| {
+            format!(
+                "a rollout has left the service `{service}` drained; see `hivemind runs show {run}`. Roll out a release that works, or run \
+                 `hivemind service resume {service}` on this host"
+            )
+        })
+    }
+}
