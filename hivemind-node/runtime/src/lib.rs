@@ -21,6 +21,7 @@ mod problem_board;
 mod reconciler;
 mod recovery;
 pub mod registry;
+mod rollout_messages;
 pub mod runs;
 mod seeds;
 mod services;

@@ -19,6 +19,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
+use crate::rollout_messages::RolloutReply;
 
 /// An event that this node has applied.
 #[derive(Clone, Debug, PartialEq)]
@@ -199,4 +200,5 @@ pub(crate) enum ToExecutor {
     ReadOutput(OutputRequest),
     /// Asks for the methods of the host.
     Describe,
+    Rollout(RolloutReply),
 }

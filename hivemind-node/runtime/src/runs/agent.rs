@@ -15,15 +15,19 @@ use hivemind_core::wire::run_order::Step;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
 use hivemind_supervisor::{Backoff, TaskTracker};
+use hivemind_types::internal::drained_label;
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
-use super::executor_task::{ExecutorTask, FromExecutor, QUEUE};
+use super::executor_message::FromExecutor;
+use super::executor_task::{ExecutorTask, QUEUE};
 use super::published_labels::publish_labels;
+use super::rollout::answer_rollouts;
 use super::root_service;
 use crate::commands::Commands;
 use crate::driver::ToExecutor;
 use crate::handle::NodeHandle;
+use crate::rollout_messages::{RolloutReply, RolloutRequest};
 
 /// The time between two looks at the methods, and between two looks while no command can run.
 const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);
@@ -59,11 +63,14 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, 
     let local = ExecutorTask::new(folder.as_ref().map(|folder| folder.join("commands")), settings, reply_sender.clone());
     let (methods_sender, methods) = watch::channel(None);
     let socket = || commands.borrow().service.clone().unwrap_or_default();
-    let executors = Executors { to_local, to_service, commands: commands.clone(), owners: VecDeque::new() };
+    let (to_rollouts, rollout_requests) = mpsc::channel(QUEUE);
+    let (rollout_replies, from_rollouts) = mpsc::channel(QUEUE);
+    let executors = Executors { to_local, to_service, to_rollouts, from_rollouts, commands: commands.clone(), owners: VecDeque::new() };
     tokio::select! {
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
         () = executors.route(node, requests, replies, methods_sender) => {}
+        () = answer_rollouts(node, rollout_requests, rollout_replies) => {}
         () = describe_host(node, name, role_labels, commands.clone(), methods) => {}
         () = publish_labels(node, commands.clone()) => {}
         _ = node.stopped() => {}
@@ -74,6 +81,8 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, 
 struct Executors {
     to_local: mpsc::Sender<ToExecutor>,
     to_service: mpsc::Sender<ToExecutor>,
+    to_rollouts: mpsc::Sender<RolloutRequest>,
+    from_rollouts: mpsc::Receiver<RolloutReply>,
     commands: watch::Receiver<Commands>,
     /// The nonces of the last runs that had to start, and whether the service has them. A run stays with its executor if the settings change.
     owners: VecDeque<(u128, bool)>,
@@ -85,6 +94,7 @@ impl Executors {
         let (nonce, is_start) = match &request {
             ToExecutor::Order(order) => (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. })),
             ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
+            ToExecutor::Rollout(reply) => (Some(reply.nonce), false),
             ToExecutor::Describe => (None, false),
         };
         let owner = self.owners.iter().find(|(known, _)| Some(*known) == nonce).map(|(_, is_service)| *is_service);
@@ -108,6 +118,7 @@ impl Executors {
         loop {
             tokio::select! {
                 Some(request) = requests.recv() => self.send(request),
+                Some(reply) = self.from_rollouts.recv() => self.send(ToExecutor::Rollout(reply)),
                 Ok(()) = self.commands.changed() => self.send(ToExecutor::Describe),
                 () = &mut next_look => {
                     self.send(ToExecutor::Describe);
@@ -116,6 +127,8 @@ impl Executors {
                 Some(reply) = replies.recv() => match reply {
                     FromExecutor::Report(report) => node.send_input(MachineInput::RunProgress { report }).await,
                     FromExecutor::Output(request, chunk) => node.send_input(MachineInput::Output { request, chunk }).await,
+                    // The executor repeats what is dropped.
+                    FromExecutor::Rollout(request) => drop(self.to_rollouts.try_send(request)),
                     FromExecutor::Methods(found) => {
                         if found.is_err() {
                             next_look.set(sleep(FAILED_DESCRIBE_INTERVAL));
@@ -152,6 +165,9 @@ async fn describe_host(
             methods: methods.borrow_and_update().clone().unwrap_or_default(),
         };
         description.labels.insert(format!("{VERSION_LABEL}{}", env!("CARGO_PKG_VERSION")));
+        // The next rollout must select this host and start with it, even if the broken release has removed its instances.
+        description.labels.extend(services.rollout_drains.iter().map(|service| drained_label(service)));
+        description.services.extend(services.rollout_drains);
         while !description.is_within_limits() && description.methods.pop_last().is_some() {}
         // A recovery may have lost the description.
         let current = Some((status.machine.position.map(|position| position.epoch.generation), description.clone()));

@@ -1,5 +1,6 @@
 //! Runs one command with its method, and describes how it ended.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,12 +12,13 @@ use hivemind_core::wire::run_order::Order;
 use hivemind_process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
 use nix::unistd::{Uid, User};
 use rustix::process::Signal;
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::input::take_input;
 use super::output_store::{OutputStore, Printed};
+use super::rollout::{DaemonLink, Halt, Turn};
 use crate::commands::{Call, Handler, Method};
 
 /// The exit status of a command that was stopped at one of its limits, as with the program `timeout`.
@@ -26,36 +28,101 @@ const PANIC_STATUS: i32 = 101;
 /// The number of pieces of output that wait for the disk.
 const OUTPUT_QUEUE: usize = 4;
 
-/// Runs a command until it ends, or until `stop` completes.
+/// A command that is ready to start.
+enum Work {
+    Process { process: Box<Process>, input: Option<File> },
+    Handler(Handler),
+}
+
+/// The end of a command that has started.
+struct Ending {
+    end: ProcessEnd,
+    /// The processes that were killed after the program had ended.
+    leftovers: Vec<String>,
+    /// What a rollout adds to the reason.
+    remarks: Vec<String>,
+}
+
+/// Runs a command until it ends, or until `stop` is notified. A rollout has a `daemon`.
 pub(super) async fn run_command(
     order: &Order,
     host: &NodeName,
     method: Option<Method>,
     store: OutputStore,
-    stop: impl Future<Output = ()>,
+    daemon: Option<DaemonLink>,
+    stop: &Notify,
 ) -> TargetResult {
     let (spec, nonce) = (&order.run.request.spec, order.run.request.nonce);
     let (output, pieces) = mpsc::channel(OUTPUT_QUEUE);
     let limit = spec.max_output;
     let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
-    let run_process = async |executable, stop| {
-        let (id, mut spec, host) = (order.id, spec.clone(), host.clone());
-        let input = take_input(&mut spec)?;
-        // A look-up of a user may wait for the network.
-        let process = spawn_blocking(move || process_of(id, &spec, &host, executable)).await.map_err(|error| error.to_string())??;
-        process.stream_with_input(input, &output, stop).await.map_err(|error| error.to_string())
-    };
-    let end = match method {
-        None => Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
-        Some(Method::ShellCommand) => run_process(None, stop).await,
-        Some(Method::Executable(path)) => run_process(Some(path), stop).await,
-        Some(Method::Handler(handler)) => Ok((call_handler(handler, order, &output, stop).await, Vec::new())),
+    let turn = spec.rollout.as_ref().zip(daemon).map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
+    // A mistyped command must not drain anything, so it is prepared first.
+    let ending = match (Work::prepare(order, host, method).await, turn) {
+        (Err(reason), _) => Err(Halt::Failed(reason)),
+        (Ok(work), None) => work.run(order, &output, stop).await,
+        (Ok(work), Some(turn)) => Box::pin(roll_out(turn, work.run(order, &output, stop), stop)).await,
     };
     drop(output);
-    match (end, writer.await) {
-        (Err(reason), _) => TargetResult::new(End::Refused, reason),
-        (Ok((end, leftovers)), Ok(printed)) => result_of(end, &leftovers, printed, spec),
+    match (ending, writer.await) {
+        (Err(Halt::Failed(reason)), _) => TargetResult::new(End::Refused, reason),
+        (Err(Halt::Cancelled), _) => TargetResult::new(End::Cancelled, ""),
+        (Ok(ending), Ok(printed)) => result_of(ending, printed, spec),
         (Ok(_), Err(error)) => TargetResult::new(End::Interrupted, error.to_string()),
+    }
+}
+
+/// Runs a command while its service is drained. An error means that it has not started.
+async fn roll_out(mut turn: Turn<'_>, command: impl Future<Output = Result<Ending, Halt>>, stop: &Notify) -> Result<Ending, Halt> {
+    turn.take_out(stop.notified()).await?;
+    let mut ending = match command.await {
+        Ok(ending) => ending,
+        Err(halt) => {
+            turn.undo().await;
+            return Err(halt);
+        }
+    };
+    if ending.end == ProcessEnd::Exited(0) {
+        match turn.put_back(stop.notified()).await {
+            Ok(()) => return Ok(ending),
+            Err(Halt::Cancelled) => ending.end = ProcessEnd::Stopped,
+            Err(Halt::Failed(reason)) => {
+                ending.end = ProcessEnd::Exited(LIMIT_STATUS);
+                ending.remarks.push(reason);
+            }
+        }
+    }
+    ending.remarks.push(turn.abandon().await);
+    Ok(ending)
+}
+
+impl Work {
+    /// The error is for people.
+    async fn prepare(order: &Order, host: &NodeName, method: Option<Method>) -> Result<Self, String> {
+        let mut spec = order.run.request.spec.clone();
+        let executable = match method {
+            None => return Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
+            Some(Method::Handler(handler)) => return Ok(Work::Handler(handler)),
+            Some(Method::ShellCommand) => None,
+            Some(Method::Executable(path)) => Some(path),
+        };
+        let input = take_input(&mut spec)?;
+        let id = order.id;
+        let host = host.clone();
+        // A look-up of a user may wait for the network.
+        let process = spawn_blocking(move || process_of(id, &spec, &host, executable)).await.map_err(|error| error.to_string())??;
+        Ok(Work::Process { process: Box::new(process), input })
+    }
+
+    /// An error means that the command has not started.
+    async fn run(self, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: &Notify) -> Result<Ending, Halt> {
+        let (end, leftovers) = match self {
+            Work::Process { process, input } => {
+                process.stream_with_input(input, output, stop.notified()).await.map_err(|error| Halt::Failed(error.to_string()))?
+            }
+            Work::Handler(handler) => (call_handler(handler, order, output, stop.notified()).await, Vec::new()),
+        };
+        Ok(Ending { end, leftovers, remarks: Vec::new() })
     }
 }
 
@@ -138,8 +205,7 @@ fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
     })
 }
 
-/// `leftovers` are the processes that were killed after the program had ended.
-fn result_of(end: ProcessEnd, leftovers: &[String], printed: Printed, spec: &RunSpec) -> TargetResult {
+fn result_of(Ending { end, leftovers, remarks }: Ending, printed: Printed, spec: &RunSpec) -> TargetResult {
     let Printed { mut summary, is_cut, error } = printed;
     let (end, reason) = match if is_cut { ProcessEnd::OutputLimitExceeded } else { end } {
         ProcessEnd::Exited(status) => (End::Done(status), None),
@@ -163,7 +229,11 @@ fn result_of(end: ProcessEnd, leftovers: &[String], printed: Printed, spec: &Run
         let others = if leftovers.len() > 1 { format!(" and {} more", leftovers.len() - 1) } else { String::new() };
         format!("killed what it left running: {name}{others}; start such jobs with `setsid`")
     });
-    let reasons: Vec<String> =
-        reason.into_iter().chain(killed).chain(error.map(|error| format!("the host could not store all output: {error}"))).collect();
+    let reasons: Vec<String> = reason
+        .into_iter()
+        .chain(killed)
+        .chain(error.map(|error| format!("the host could not store all output: {error}")))
+        .chain(remarks)
+        .collect();
     TargetResult { output: Some(summary), ..TargetResult::new(end, reasons.join("; ")) }
 }

@@ -11,19 +11,20 @@ use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_core::runs::{Executor, ExecutorOutput, Journal, OutputRequest};
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::host_selector::MethodDescription;
 use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
 use hivemind_core::wire::run_order::{Order, OutputChunk};
 use hivemind_pki::node_keys::Ed25519Keys;
-use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
 use super::command::run_command;
+use super::executor_message::FromExecutor;
 use super::output_store::OutputStore;
+use super::rollout::DaemonLink;
 use super::signing_key::random_bytes;
 use crate::commands::Commands;
 use crate::driver::{Clock, ToExecutor};
+use crate::rollout_messages::RolloutReply;
 
 /// The number of messages that wait in each direction. Further ones are dropped, and voters ask again.
 pub(super) const QUEUE: usize = 256;
@@ -31,14 +32,6 @@ pub(super) const QUEUE: usize = 256;
 const MAX_JOBS: usize = 128;
 /// The folder with the output of commands, beside the journal.
 const OUTPUT_FOLDER: &str = "output";
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) enum FromExecutor {
-    Report(RunReport),
-    Output(OutputRequest, Option<OutputChunk>),
-    /// The methods, or why no command can run.
-    Methods(Result<BTreeMap<String, MethodDescription>, String>),
-}
 
 /// Returns the name of the host and its current settings. The error is for people.
 pub(crate) type SettingsSource = Box<dyn Fn() -> Result<(NodeName, Commands), String> + Send + Sync>;
@@ -48,6 +41,11 @@ enum Job {
     Saved(Result<(), String>),
     Ended(u128, TargetResult),
     Read(OutputRequest, Option<OutputChunk>),
+}
+
+struct RunningCommand {
+    stop: Arc<Notify>,
+    rollout_replies: mpsc::Sender<RolloutReply>,
 }
 
 pub(super) struct ExecutorTask {
@@ -60,8 +58,8 @@ pub(super) struct ExecutorTask {
     /// The settings as of the last request.
     commands: Commands,
     jobs: JoinSet<Job>,
-    /// Stops each running command, by its nonce.
-    running: BTreeMap<u128, Arc<Notify>>,
+    /// The commands by their nonces.
+    running: BTreeMap<u128, RunningCommand>,
 }
 
 impl ExecutorTask {
@@ -138,6 +136,12 @@ impl ExecutorTask {
                 let (store, OutputRequest { nonce, offset, .. }) = (self.store(), request);
                 self.jobs.spawn_blocking(move || Job::Read(request, store.and_then(|store| store.read(nonce, offset).ok()).or(empty)));
             }
+            ToExecutor::Rollout(reply) => {
+                if let Some(command) = self.running.get(&reply.nonce) {
+                    // The command repeats its request if the queue is full.
+                    let _ = command.rollout_replies.try_send(reply);
+                }
+            }
             ToExecutor::Describe => {
                 let methods = self.prepare().map(|()| self.commands.describe());
                 self.reply(FromExecutor::Methods(methods));
@@ -169,7 +173,7 @@ impl ExecutorTask {
                 self.jobs.spawn_blocking(move || Job::Saved(write_journal(folder.as_deref(), &journal, &running)));
             }
             ExecutorOutput::Start(order) => self.start(order),
-            ExecutorOutput::Stop(nonce) => self.running.get(&nonce).into_iter().for_each(|stop| stop.notify_one()),
+            ExecutorOutput::Stop(nonce) => self.running.get(&nonce).into_iter().for_each(|command| command.stop.notify_one()),
         }
     }
 
@@ -178,13 +182,16 @@ impl ExecutorTask {
         let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
         let (host, method, stop) = (host.clone(), self.commands.find(&spec.method), Arc::new(Notify::new()));
         tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
-        self.running.insert(nonce, Arc::clone(&stop));
+        let (rollout_replies, replies) = mpsc::channel(QUEUE);
+        let daemon =
+            spec.rollout.as_ref().map(|rollout| DaemonLink::new(order.id, nonce, rollout.service.clone(), self.replies.clone(), replies));
+        self.running.insert(nonce, RunningCommand { stop: Arc::clone(&stop), rollout_replies });
         let (running, old_output): (Vec<u128>, _) = (self.running.keys().copied().collect(), store.clone());
         // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
             let _ = tokio::task::spawn_blocking(move || old_output.make_room(&running)).await;
-            let result = run_command(&order, &host, method, store, stop.notified()).await;
+            let result = run_command(&order, &host, method, store, daemon, &stop).await;
             tracing::info!(run = %order.id, state = result.end.name(), exit_status = result.end.exit_status(), "a command has ended");
             Job::Ended(nonce, result)
         });
@@ -235,6 +242,8 @@ mod tests {
         hivemind_types::testing::Format::new("executor", 1_u8)
             .with::<ToExecutor>("Request")
             .with::<FromExecutor>("Reply")
+            .with_added_variant("FromExecutor::Rollout", "only for a rollout, which needs the feature v0-1-3")
+            .with_added_variant("ToExecutor::Rollout", "only as the reply to that")
             .assert_unchanged();
     }
 }

@@ -3,11 +3,13 @@
 mod agent;
 mod client;
 mod command;
+mod executor_message;
 mod executor_task;
 mod http;
 pub mod input;
 mod output_store;
 mod published_labels;
+mod rollout;
 mod root_service;
 mod signing_key;
 

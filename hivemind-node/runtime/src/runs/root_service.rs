@@ -15,7 +15,7 @@ use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use super::executor_task::FromExecutor;
+use super::executor_message::FromExecutor;
 use crate::driver::ToExecutor;
 
 /// The maximum size of a message in bytes.

@@ -81,7 +81,7 @@ impl HttpSender {
         TlsConnector::from(config).connect(name, stream).await.map_err(tls::describe)
     }
 
-    async fn start_http(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> hyper::Result<Connection> {
+    pub(crate) async fn start_http(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> hyper::Result<Connection> {
         let mut client = hyper::client::conn::http1::Builder::new();
         if let Some(bytes) = self.max_header_bytes {
             client.max_buf_size(bytes);
@@ -156,6 +156,16 @@ impl Answer {
     /// Reads the first 64 KiB of the body, so that the connection can be used again.
     pub async fn skip_body(mut self) {
         while let Ok(Some(_)) = self.next_data().await {}
+    }
+
+    /// The first `limit` bytes of the body.
+    pub(crate) async fn read_body(mut self, limit: usize) -> hyper::Result<Vec<u8>> {
+        self.room = limit;
+        let mut body = Vec::new();
+        while let Some(data) = self.next_data().await? {
+            body.extend_from_slice(&data);
+        }
+        Ok(body)
     }
 
     async fn next_data(&mut self) -> hyper::Result<Option<Bytes>> {

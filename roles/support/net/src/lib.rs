@@ -6,6 +6,9 @@ mod fair_slot_pool;
 pub mod grpc;
 #[cfg(feature = "http")]
 pub mod http;
+#[cfg(feature = "http")]
+#[doc(hidden)]
+pub mod internal;
 mod ipv4_fallback;
 mod listener;
 mod local_address;

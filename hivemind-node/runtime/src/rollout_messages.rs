@@ -1,0 +1,85 @@
+//! What the executor asks the daemon during a rollout. A request may be lost, and does no harm if it arrives twice.
+
+use hivemind_core::wire::run::RunId;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Action {
+    Read,
+    /// Also asks the readers, and counts the connections.
+    Survey,
+    Drain,
+    /// Discards the results of the checks.
+    Recheck,
+    Resume,
+    /// Leaves the service drained, and reports that as a problem.
+    Abandon,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct RolloutRequest {
+    pub(crate) nonce: u128,
+    /// Counts the requests of a turn.
+    pub(crate) number: u64,
+    pub(crate) run: RunId,
+    pub(crate) service: String,
+    pub(crate) action: Action,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct RolloutReply {
+    pub(crate) nonce: u128,
+    pub(crate) number: u64,
+    /// The state after the action. The error is for people.
+    pub(crate) state: Result<ServiceState, String>,
+}
+
+impl RolloutRequest {
+    pub(crate) fn reply(&self, state: Result<ServiceState, String>) -> RolloutReply {
+        RolloutReply { nonce: self.nonce, number: self.number, state }
+    }
+}
+
+/// A service on this host, without its instances in the registry.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ServiceState {
+    pub(crate) instances: Vec<InstanceState>,
+    pub(crate) has_rollout_drain: bool,
+    /// After a survey: the readers that have answered.
+    pub(crate) readers: Vec<ReaderState>,
+    /// After a survey: the names of the other readers that were asked.
+    pub(crate) silent_readers: Vec<String>,
+    /// After a survey: the number of open TCP connections to the instances.
+    pub(crate) connections: usize,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct InstanceState {
+    pub(crate) id: String,
+    /// For any reason, also together with its host.
+    pub(crate) is_drained: bool,
+    pub(crate) check: CheckResult,
+    pub(crate) output: String,
+}
+
+/// The worst result among the checks of an instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CheckResult {
+    Unchecked,
+    Pending,
+    Passing,
+    Warning,
+    Failing,
+}
+
+/// What a DNS server, proxy or observer knows about the service.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ReaderState {
+    pub(crate) name: String,
+    /// It sends clients to an instance on this host.
+    pub(crate) serves_host: bool,
+    /// An instance on this host is not drained, but the reader does not know it as healthy.
+    pub(crate) awaits_host: bool,
+    /// Its clients can reach this host, and it has no healthy instance on another one.
+    pub(crate) needs_host: bool,
+}

@@ -1,0 +1,20 @@
+//! What an executor sends to its node.
+
+use std::collections::BTreeMap;
+
+use hivemind_core::runs::OutputRequest;
+use hivemind_core::wire::host_selector::MethodDescription;
+use hivemind_core::wire::run::RunReport;
+use hivemind_core::wire::run_order::OutputChunk;
+use serde::{Deserialize, Serialize};
+
+use crate::rollout_messages::RolloutRequest;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum FromExecutor {
+    Report(RunReport),
+    Output(OutputRequest, Option<OutputChunk>),
+    /// The methods, or why no command can run.
+    Methods(Result<BTreeMap<String, MethodDescription>, String>),
+    Rollout(RolloutRequest),
+}

@@ -1,0 +1,50 @@
+//! Sends the requests of a turn to the daemon, until it replies.
+
+use std::time::Duration;
+
+use hivemind_core::wire::run::RunId;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, ServiceState};
+use crate::runs::executor_message::FromExecutor;
+
+/// A request without a reply is sent again after this time.
+pub(super) const REPEAT_AFTER: Duration = Duration::from_secs(10);
+/// This gives the daemon two minutes for a restart.
+const ATTEMPTS: u32 = 12;
+
+/// The executor's end, for one turn.
+pub(in crate::runs) struct DaemonLink {
+    last: RolloutRequest,
+    requests: mpsc::Sender<FromExecutor>,
+    replies: mpsc::Receiver<RolloutReply>,
+}
+
+impl DaemonLink {
+    pub(in crate::runs) fn new(
+        run: RunId,
+        nonce: u128,
+        service: String,
+        requests: mpsc::Sender<FromExecutor>,
+        replies: mpsc::Receiver<RolloutReply>,
+    ) -> Self {
+        DaemonLink { last: RolloutRequest { nonce, number: 0, run, service, action: Action::Read }, requests, replies }
+    }
+
+    /// The daemon carries out the actions in order, also if this future is dropped. The error is for people.
+    pub(super) async fn ask(&mut self, action: Action) -> Result<ServiceState, String> {
+        self.last.number += 1;
+        self.last.action = action;
+        for _ in 0..ATTEMPTS {
+            // A full queue is like a lost request.
+            let _ = self.requests.try_send(FromExecutor::Rollout(self.last.clone()));
+            while let Ok(Some(reply)) = timeout(REPEAT_AFTER, self.replies.recv()).await {
+                if reply.number == self.last.number {
+                    return reply.state;
+                }
+            }
+        }
+        Err("the daemon of this host does not answer".to_owned())
+    }
+}

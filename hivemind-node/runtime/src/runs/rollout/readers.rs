@@ -1,0 +1,180 @@
+//! Asks the *readers* of services what they serve: DNS servers, proxies and observers. A plain host does not know the other instances.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use hivemind_api::model::{ListedInstance, MemberState, ServicePage, ServiceStatus};
+use hivemind_client::percent_encoded;
+use hivemind_core::ids::NodeId;
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_net::http::{Connection, Request};
+use hivemind_net::internal::{fetch, http_over};
+use hivemind_sections::Section as _;
+use hivemind_sections::catalog::HostServices;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::link::REPEAT_AFTER;
+use crate::handle::NodeHandle;
+use crate::rollout_messages::{InstanceState, ReaderState, ServiceState};
+
+/// The number of readers that are asked. Each host of a fleet may be a DNS server.
+const MAX_READERS: usize = 8;
+/// The survey must end before the executor repeats its request.
+const ANSWER_TIMEOUT: Duration = REPEAT_AFTER.saturating_sub(Duration::from_secs(2));
+const IDLE_TIME: Duration = Duration::from_secs(5);
+const PAGE_LENGTH: usize = 16;
+const MAX_PAGE_BYTES: usize = 8 << 20;
+
+/// Clones share their connections.
+#[derive(Clone)]
+pub(super) struct Readers {
+    node: NodeHandle,
+    /// The connections of the last survey. A member limits how often another one may connect.
+    idle: Arc<Mutex<BTreeMap<NodeId, Connection>>>,
+}
+
+impl Readers {
+    pub(super) fn new(node: NodeHandle) -> Self {
+        Readers { node, idle: Arc::default() }
+    }
+
+    /// Adds the answers of the readers to `state`.
+    pub(super) async fn ask_all(&self, service: &str, state: &mut ServiceState) {
+        let Some(view) = self.node.view() else { return };
+        let readers = choose_readers(&view);
+        self.idle().retain(|node, _| readers.iter().any(|reader| reader.node == *node));
+        let host = self.node.status().machine.name.to_string();
+        let question = Arc::new(Question { service: service.to_owned(), host, instances: state.instances.clone() });
+        let mut answers = JoinSet::new();
+        for reader in readers {
+            state.silent_readers.push(reader.name.to_string());
+            let answer = Box::pin(self.clone().ask(reader.clone(), Arc::clone(&question)));
+            // Not supervised: a reader without an answer counts as silent.
+            answers.spawn(timeout(ANSWER_TIMEOUT, answer));
+        }
+        while let Some(ended) = answers.join_next().await {
+            if let Ok(Ok(Some(reader))) = ended {
+                state.silent_readers.retain(|name| *name != reader.name);
+                state.readers.push(reader);
+            }
+        }
+    }
+
+    async fn ask(self, reader: MemberInfo, question: Arc<Question>) -> Option<ReaderState> {
+        let idle = self.idle().remove(&reader.node);
+        if let Some(connection) = idle
+            && let Some(state) = self.ask_over(connection, &reader, &question).await
+        {
+            return Some(state);
+        }
+        let tunnel = self.node.open_single_tunnel(&reader).await?;
+        self.ask_over(http_over(tunnel.stream).await?, &reader, &question).await
+    }
+
+    async fn ask_over(&self, mut connection: Connection, reader: &MemberInfo, question: &Question) -> Option<ReaderState> {
+        let state = read_state(&mut connection, reader, question).await?;
+        connection.close_if_idle(IDLE_TIME, ());
+        self.idle().insert(reader.node, connection);
+        Some(state)
+    }
+
+    fn idle(&self) -> MutexGuard<'_, BTreeMap<NodeId, Connection>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// This host, and its instances of the service.
+struct Question {
+    service: String,
+    host: String,
+    instances: Vec<InstanceState>,
+}
+
+/// Reachable readers come first, and among them those of the own site.
+fn choose_readers(view: &View) -> Vec<&MemberInfo> {
+    let reads_services = |member: &&MemberInfo| member.roles.iter().any(|role| role.subscribes.contains(&HostServices::kind()));
+    let is_in_reach = |member: &&MemberInfo| member.site() == view.site() || !member.is_aboard();
+    let mut readers: Vec<&MemberInfo> = view.members().filter(reads_services).filter(is_in_reach).collect();
+    readers.sort_by_key(|member| (!view.is_reachable(member.node), member.site() != view.site()));
+    readers.truncate(MAX_READERS);
+    readers
+}
+
+/// `None` if the reader does not answer, or lacks the data of some hosts.
+async fn read_state(connection: &mut Connection, reader: &MemberInfo, question: &Question) -> Option<ReaderState> {
+    let Question { service, host, instances } = question;
+    let mut state = ReaderState { name: reader.name.to_string(), ..ReaderState::default() };
+    let mut reaches_host = false;
+    let mut pages = Pages::below(format!("{service}/{host}/"));
+    while pages.has_more() {
+        for listed in pages.read(connection, reader).await?.iter().filter(|listed| is_reachable(listed)) {
+            // The others are in the registry.
+            let is_listed = |own: &&InstanceState| listed.detail.identity.as_ref().is_some_and(|identity| identity.id == own.id);
+            let Some(instance) = instances.iter().find(is_listed) else { continue };
+            reaches_host = true;
+            state.serves_host |= listed.detail.instance.served || listed.only_in_dns;
+            state.awaits_host |= !instance.is_drained && !is_healthy(listed);
+        }
+    }
+    state.needs_host = reaches_host;
+    let mut pages = Pages::below(format!("{service}/"));
+    while state.needs_host && pages.has_more() {
+        let is_substitute = |listed: &ListedInstance| listed.detail.instance.host != *host && is_reachable(listed) && is_healthy(listed);
+        state.needs_host = !pages.read(connection, reader).await?.iter().any(is_substitute);
+    }
+    Some(state)
+}
+
+fn is_reachable(listed: &ListedInstance) -> bool {
+    let instance = &listed.detail.instance;
+    let is_withheld = instance.addresses.is_empty() && !listed.withheld_addresses.is_empty();
+    instance.served || (instance.state != MemberState::Unreachable && !is_withheld)
+}
+
+/// The last result of a silent host does not count, although clients may still get its instances.
+fn is_healthy(listed: &ListedInstance) -> bool {
+    let instance = &listed.detail.instance;
+    matches!(instance.status, ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked)
+        && matches!(instance.state, MemberState::Reachable | MemberState::Unknown)
+        && !listed.awaits_check
+        && listed.down_since_ms.is_none()
+}
+
+/// A part of the list of services, whose cursors begin with `SERVICE/HOST/`.
+struct Pages {
+    prefix: String,
+    after: Option<String>,
+}
+
+impl Pages {
+    fn below(prefix: String) -> Self {
+        Pages { after: Some(prefix.clone()), prefix }
+    }
+
+    fn has_more(&self) -> bool {
+        self.after.as_ref().is_some_and(|after| after.starts_with(&self.prefix))
+    }
+
+    async fn read(&mut self, connection: &mut Connection, reader: &MemberInfo) -> Option<Vec<ListedInstance>> {
+        let path = format!("/api/v1/services?limit={PAGE_LENGTH}&after={}", percent_encoded(self.after.as_ref()?));
+        let mut request = Request::get(path);
+        // The list must be the one for the reader's own clients.
+        if let Some(site) = reader.site() {
+            request = request.header("hivemind-site", site);
+        }
+        let body = fetch(connection, request.body(String::new()).ok()?, MAX_PAGE_BYTES).await?;
+        let mut page: ServicePage<ListedInstance> = serde_json::from_slice(&body).ok()?;
+        if !page.complete {
+            return None;
+        }
+        self.after = page.next;
+        page.services.retain(|listed| {
+            let instance = &listed.detail.instance;
+            format!("{}/{}/", instance.name, instance.host).starts_with(&self.prefix)
+        });
+        Some(page.services)
+    }
+}

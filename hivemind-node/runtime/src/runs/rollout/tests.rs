@@ -1,0 +1,124 @@
+//! Turns in virtual time, with a scripted daemon.
+
+use std::future::pending;
+use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
+
+use hivemind_core::wire::run::{Rollout, RunId};
+use hivemind_sections::catalog::ServiceEntry;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
+
+use super::own_service::count_connections;
+use super::{DaemonLink, Halt, Turn};
+use crate::rollout_messages::{Action, CheckResult, InstanceState, ReaderState, ServiceState};
+use crate::runs::executor_message::FromExecutor;
+
+/// Changes the state of a healthy service, at a second since the start.
+type Script = fn(u64, &mut ServiceState);
+
+struct Outcome {
+    result: Result<(), Halt>,
+    /// The virtual seconds at which the command ran, and at which the turn ended.
+    command_at: Option<u64>,
+    ended_at: u64,
+    is_drained: bool,
+}
+
+async fn take_turn(script: Script, stop: impl Future<Output = ()>) -> Outcome {
+    let start = Instant::now();
+    let (to_daemon, mut requests) = mpsc::channel(8);
+    let (replies, from_daemon) = mpsc::channel(8);
+    let mut is_drained = false;
+    let daemon = async {
+        while let Some(FromExecutor::Rollout(request)) = requests.recv().await {
+            match request.action {
+                Action::Drain | Action::Abandon => is_drained = true,
+                Action::Resume => is_drained = false,
+                Action::Read | Action::Survey | Action::Recheck => {}
+            }
+            let instance = InstanceState { id: "web:80".to_owned(), is_drained, check: CheckResult::Passing, output: String::new() };
+            let mut state = ServiceState { instances: vec![instance], readers: vec![ReaderState::default()], ..ServiceState::default() };
+            script(start.elapsed().as_secs(), &mut state);
+            replies.send(request.reply(Ok(state))).await.unwrap();
+        }
+    };
+    let mut command_at = None;
+    let executor = async {
+        let rollout = Rollout::new("web");
+        let (output, _printed) = mpsc::channel(64);
+        let mut turn = Turn::new(&rollout, DaemonLink::new(RunId(1), 1, "web".to_owned(), to_daemon, from_daemon), &output);
+        turn.take_out(stop).await?;
+        command_at = Some(start.elapsed().as_secs());
+        turn.put_back(pending()).await
+    };
+    let (result, ()) = tokio::join!(executor, daemon);
+    Outcome { result, command_at, ended_at: start.elapsed().as_secs(), is_drained }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_command_waits_for_readers_caches_and_connections() {
+    let cases: [(Script, u64); 4] = [
+        (|_, _| {}, 10),
+        (|second, state| state.readers[0].serves_host = second < 7, 17),
+        (|second, state| state.connections = usize::from(second < 25), 25),
+        (|_, state| state.connections = 1, 40),
+    ];
+    for (script, second) in cases {
+        let outcome = take_turn(script, pending()).await;
+        assert_eq!((outcome.result, outcome.command_at, outcome.is_drained), (Ok(()), Some(second), false));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_turn_lasts_until_the_readers_serve_the_host_again() {
+    let outcome = take_turn(|second, state| state.readers[0].awaits_host = second < 20, pending()).await;
+    assert_eq!((outcome.result, outcome.ended_at), (Ok(()), 20));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_halt_before_the_command_leaves_the_service_as_it_was() {
+    let obstacles: [Script; 7] = [
+        |_, state| state.instances.clear(),
+        |_, state| state.instances[0].check = CheckResult::Unchecked,
+        |_, state| state.readers.clear(),
+        |_, state| state.readers[0].needs_host = true,
+        |second, state| state.readers[0].needs_host = second > 8,
+        |_, state| state.readers[0].serves_host = true,
+        |second, state| state.instances[0].is_drained &= second < 8,
+    ];
+    for script in obstacles {
+        let outcome = take_turn(script, pending()).await;
+        assert!(matches!(outcome, Outcome { result: Err(Halt::Failed(_)), command_at: None, is_drained: false, .. }));
+    }
+    let cancel = || sleep(Duration::from_millis(3_500));
+    let outcome = take_turn(|_, _| {}, cancel()).await;
+    assert!(matches!(outcome, Outcome { result: Err(Halt::Cancelled), command_at: None, is_drained: false, .. }));
+    assert!(take_turn(|_, state| state.has_rollout_drain = true, cancel()).await.is_drained, "the broken release is still there");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_release_that_passes_twice_is_resumed() {
+    let releases: [Script; 4] = [
+        |_, state| state.instances[0].check = CheckResult::Pending,
+        |_, state| state.instances[0].check = CheckResult::Warning,
+        |second, state| state.instances[0].check = if second > 10 { CheckResult::Failing } else { CheckResult::Passing },
+        |second, state| state.instances.truncate(usize::from(second <= 10)),
+    ];
+    for script in releases {
+        let outcome = take_turn(script, pending()).await;
+        assert!(matches!(outcome, Outcome { result: Err(Halt::Failed(_)), command_at: Some(_), is_drained: true, .. }));
+    }
+}
+
+#[test]
+fn only_open_connections_to_an_instance_count() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut instances = [ServiceEntry::new("web", listener.local_addr().unwrap().port())];
+    assert_eq!(count_connections(&instances), 0);
+    let _client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let _server = listener.accept().unwrap();
+    assert!(count_connections(&instances) > 0);
+    instances[0].address = "192.0.2.1".to_owned();
+    assert_eq!(count_connections(&instances), 0);
+}

@@ -1,0 +1,19 @@
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+
+use tokio::io::{AsyncRead, AsyncWrite};
+
+use crate::http::{Connection, HttpSender, Request};
+
+/// Prepares any byte stream for HTTP requests.
+pub async fn http_over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Option<Connection> {
+    HttpSender::default().start_http(stream).await.ok()
+}
+
+/// The first `limit` bytes of the answer to a request. `None` unless it succeeds.
+pub async fn fetch(connection: &mut Connection, request: Request<String>, limit: usize) -> Option<Vec<u8>> {
+    let answer = connection.send(request).await.ok()?;
+    if !answer.status.is_success() {
+        return None;
+    }
+    answer.read_body(limit).await.ok()
+}
