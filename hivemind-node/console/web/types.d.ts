@@ -203,6 +203,7 @@ interface Run {
   succeeded: number;
   failed: number;
   cancelled?: string;
+  rollout?: string;
 }
 interface RunTarget {
   host: string;

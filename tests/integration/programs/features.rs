@@ -39,6 +39,7 @@ fn one_command_holds_releases_or_enables_all_pending_features() {
         voter.poll(&["features", "list"], |listed: &FeatureStates| listed.features.iter().all(holds));
     };
     wait_until_all(|state| state.due_in_s.is_some());
+    assert!(voter.hivemind(&["run", "--rollout", "web", "--dry-run"]).stderr.contains(V0_1_3));
     assert_eq!(features(&["enable"]).status, 2);
     assert_eq!(features(&["enable", "--all", V0_1_3]).status, 2);
 

@@ -55,6 +55,7 @@ mod registry;
 mod removed_files;
 mod retries;
 mod roles;
+mod rollouts;
 mod runs;
 mod salvage;
 mod saved_files;

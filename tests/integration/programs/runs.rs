@@ -15,14 +15,14 @@ use serde_json::Value;
 use crate::terminal::Terminal;
 
 /// The voter `eu1`, which allows nothing, and hosts that allow the key of the operator.
-struct Cluster {
-    voter: Host,
+pub(crate) struct Cluster {
+    pub(crate) voter: Host,
     _daemon: Process,
-    key: String,
+    pub(crate) key: String,
 }
 
 impl Cluster {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let (voter, daemon) = Host::first_voter();
         let file = voter.path("key").display().to_string();
         let key = voter.hivemind(&["signing-key", "--signing-key-file", &file]).success().trim().to_owned();
@@ -30,14 +30,14 @@ impl Cluster {
     }
 
     /// A host whose daemon does not run yet. `commands` is the content of its table `commands`, with KEY for the key.
-    fn add(&self, name: &str, commands: &str) -> Host {
+    pub(crate) fn add(&self, name: &str, commands: &str) -> Host {
         let host = Host::new();
         host.join(&[&self.voter.create_token(&[])], name).success();
         host.edit_settings("\n[commands]\n", &format!("\n[commands]\n{}\n", commands.replace("KEY", &self.key)));
         host
     }
 
-    fn start(&self, name: &str) -> (Host, Process) {
+    pub(crate) fn start(&self, name: &str) -> (Host, Process) {
         let host = self.add(name, "allow = [\"shellcommand=KEY\"]");
         let daemon = host.start_daemon();
         (host, daemon)
@@ -49,7 +49,7 @@ impl Cluster {
         CommandOutput::new(&run.timed_output().unwrap())
     }
 
-    fn run(&self, options: &str, script: &str) -> CommandOutput {
+    pub(crate) fn run(&self, options: &str, script: &str) -> CommandOutput {
         self.run_at(&self.voter, options, &["sh", "-c", script])
     }
 
@@ -61,24 +61,24 @@ impl Cluster {
         shell
     }
 
-    fn detach(&self, options: &str, script: &str) -> String {
+    pub(crate) fn detach(&self, options: &str, script: &str) -> String {
         self.run(&format!("--detach {options}"), script).success().trim().to_owned()
     }
 
     /// Waits until the targets have these states.
-    fn wait_for(&self, id: &str, states: &str) -> Value {
+    pub(crate) fn wait_for(&self, id: &str, states: &str) -> Value {
         let state = |target: &Value| target["state"].as_str().unwrap().to_owned();
         let has_states = |run: &Value| run["targets"].as_array().unwrap().iter().map(state).eq(states.split(' '));
         self.voter.poll(&["runs", "show", id], has_states)
     }
 
     /// A script that counts its starts in a file, says that it runs, and ends when the file `go` exists.
-    fn gated_script(&self) -> String {
+    pub(crate) fn gated_script(&self) -> String {
         let (starts, go) = (self.voter.path("starts"), self.voter.path("go"));
         format!("echo $HIVEMIND_SUBJECT >> {}; echo begin; until [ -e {} ]; do sleep 0.05; done; echo end", starts.display(), go.display())
     }
 
-    fn starts(&self) -> usize {
+    pub(crate) fn starts(&self) -> usize {
         fs::read_to_string(self.voter.path("starts")).unwrap_or_default().lines().count()
     }
 
@@ -94,7 +94,7 @@ impl Cluster {
 }
 
 #[track_caller]
-fn assert_fails(output: &CommandOutput, status: i32, message: &str) {
+pub(crate) fn assert_fails(output: &CommandOutput, status: i32, message: &str) {
     assert!(output.status == status && output.stderr.contains(message), "no {status} with `{message}`: {output:?}");
 }
 

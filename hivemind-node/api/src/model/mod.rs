@@ -88,8 +88,9 @@ pub use region_copies::{PurgedKey, RegionCopies, RegionCopy, RegionPlan, RegionR
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
-    CancelBody, DescribedHost, DescribedHosts, HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput,
-    RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets, SelectorBody, SignedRequest,
+    CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns, HostMethod, PossibleTarget,
+    PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets,
+    SelectorBody, SignedRequest,
 };
 pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
 pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};

@@ -197,6 +197,61 @@ pub struct RunDetail {
     pub more: bool,
 }
 
+/// A run, without its single targets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "Run")]
+#[non_exhaustive]
+pub struct DescribedRun {
+    /// The command and the counts of its targets.
+    #[serde(flatten)]
+    pub run: Run,
+    /// The service that each target drains for the command. Missing unless the run is a rollout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<String>,
+}
+
+impl From<Run> for DescribedRun {
+    fn from(run: Run) -> Self {
+        DescribedRun { run, rollout: None }
+    }
+}
+
+/// Runs, the newest first. It has all fields of [`Runs`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "Runs")]
+#[non_exhaustive]
+pub struct DescribedRuns {
+    /// The runs of this page.
+    pub runs: Vec<DescribedRun>,
+    /// The value of `after` for older runs. Absent if this page is empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<u64>,
+}
+
+/// A run with its targets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "RunDetail")]
+#[non_exhaustive]
+pub struct DescribedRunDetail {
+    /// The command and the counts of its targets.
+    pub run: DescribedRun,
+    /// The targets that have changed since `after`, at most 2,000.
+    pub targets: Vec<RunTarget>,
+    /// The names of all targets that are not reachable now. Absent if no voter could tell in time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreachable: Option<Vec<String>>,
+    /// The value of `after` for the next changes.
+    pub next: u64,
+    /// Whether further targets have changed already.
+    pub more: bool,
+}
+
+impl From<DescribedRun> for DescribedRunDetail {
+    fn from(run: DescribedRun) -> Self {
+        DescribedRunDetail { run, targets: Vec::new(), unreachable: None, next: 0, more: false }
+    }
+}
+
 /// The state of a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -230,7 +285,7 @@ pub struct RunTarget {
     pub state: RunTargetState,
     /// Since when it has this state, in milliseconds since 1970.
     pub since_ms: u64,
-    /// The earlier run with the same subject that it must end first.
+    /// The earlier run with the same subject that it must end first, or another rollout of the same service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<String>,
     /// The exit status, in the state `done`.

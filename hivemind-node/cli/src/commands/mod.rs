@@ -3,6 +3,7 @@
 mod command_line;
 mod output_lines;
 mod retry;
+mod rollout;
 pub(crate) mod run;
 mod run_follower;
 mod run_input;

@@ -41,7 +41,7 @@ pub struct RetryArgs {
 
 pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer) -> Result<(), CliError> {
     let (key, state) = (signing_key::load(&args.key)?, RunState::load(&client, &args.id).await?);
-    let id = &state.run.id;
+    let id = &state.run().id;
     let (SignedRun { request, signer, .. }, mut hosts) = verified(&client, &state).await?;
     let open: Vec<&str> = state.targets.values().filter(|target| !has_ended(target)).map(|target| target.host.as_str()).collect();
     if !open.is_empty() {
@@ -63,6 +63,10 @@ pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer
     for (option, values) in options.into_iter().filter(|(_, values)| !values.is_empty()) {
         printer.note(&format!("  with {option} {}", values.join(", ")));
     }
+    if let Some(rollout) = &request.spec.rollout {
+        let outage = if rollout.allows_outage { " --allow-outage" } else { "" };
+        printer.note(&format!("  with --rollout {}{outage}", rollout.service));
+    }
     let is_own = signer.to_string() == key.public();
     if !is_own {
         printer.note(&format!("another key has signed this command, with its variables, input and options: {signer}"));
@@ -73,7 +77,7 @@ pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer
 
 /// The signed run and its hosts. The node must not get a signature for another command, or for other hosts.
 async fn verified(client: &ApiClient, state: &RunState) -> Result<(SignedRun, Vec<NodeName>), CliError> {
-    let answer: SignedRequest = client.get(&format!("/api/v1/runs/{}/request", state.run.id)).await?;
+    let answer: SignedRequest = client.get(&format!("/api/v1/runs/{}/request", state.run().id)).await?;
     let run = STANDARD.decode(answer.signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
     let hosts: Option<Vec<NodeName>> = state.targets.keys().map(|name| NodeName::new(name).ok()).collect();
     // Any key can verify.

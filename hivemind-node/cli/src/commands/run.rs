@@ -16,6 +16,7 @@ use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND, SignedRun};
 use hivemind_runtime::runs::input::add_input;
 
+use super::rollout::{Instances, RolloutArgs, require_feature};
 use super::run_follower::{follow_run, name_list};
 use super::signing_key::SigningKeyArgs;
 use super::{command_line, run_input, signing_key};
@@ -58,12 +59,15 @@ pub struct RunArgs {
     /// Start on no further host after this many have failed
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub stop_after: Option<Share>,
-    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once
+    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once or --rollout
     #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
     pub expires: Option<Duration>,
     /// Start the command again, up to N times, if a crash of its host interrupts it
     #[arg(long, value_name = "N", num_args = 0..=1, default_value_t = 0, default_missing_value = "1", help_heading = "Run")]
     pub retry: u8,
+    /// The service to drain for the command.
+    #[command(flatten)]
+    pub rollout: RolloutArgs,
     /// How long to follow the run.
     #[command(flatten)]
     pub follow: FollowArgs,
@@ -124,7 +128,7 @@ pub struct FollowArgs {
 
 pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
     if args.dry_run {
-        let selected = select(&client, args).await?;
+        let selected = select(&client, args, printer).await?;
         return printer.data(&selected, |selected| selected.targets.iter().map(|host| format!("{host}\n")).collect());
     }
     let mut spec = spec_of(args);
@@ -144,7 +148,7 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         add_input(&mut spec, &run_input::read(printer)?);
         check(&spec)?;
     }
-    let SelectedTargets { cluster, targets, admitted } = select(&client, args).await?;
+    let SelectedTargets { cluster, targets, admitted } = select(&client, args, printer).await?;
     let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
     if targets.len() == admitted as usize && !is_named && !args.all {
         if !io::stdin().is_terminal() {
@@ -160,7 +164,8 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
     let (names, cluster) = names
         .zip(u64::from_str_radix(&cluster, 16).ok())
         .ok_or_else(|| CliError::Refused(format!("{client} answered with hosts that do not match --on; do not trust this node")))?;
-    [spec.at_once, spec.stop_after] = [args.at_once, args.stop_after].map(|share| share.map_or(0, |share| share.of(names.len())));
+    spec.at_once = args.at_once.map_or(spec.at_once, |share| share.of(names.len()));
+    spec.stop_after = args.stop_after.map_or(spec.stop_after, |share| share.of(names.len()));
     let result = send(client, &key.sign(spec, &names, ClusterId(cluster), wall_time()), &names, &args.follow, printer).await;
     // A slow program may have filled the pipe meanwhile.
     if !is_input_settled {
@@ -186,23 +191,37 @@ pub(super) async fn send(
     follow_run(client, &run.id, args.wait, printer).await
 }
 
-async fn select(client: &ApiClient, args: &RunArgs) -> Result<SelectedTargets, CliError> {
-    let body =
-        SelectorBody { names: args.on.clone(), roles: args.role.clone(), services: args.service.clone(), labels: args.label.clone() };
+async fn select(client: &ApiClient, args: &RunArgs, printer: &Printer) -> Result<SelectedTargets, CliError> {
+    let services = args.service.iter().chain(&args.rollout.rollout).cloned().collect();
+    let body = SelectorBody { names: args.on.clone(), roles: args.role.clone(), services, labels: args.label.clone() };
     if body == SelectorBody::default() && !args.all {
         return Err(CliError::Usage("select hosts with --on, --role, --service or --label, or pass --all".to_owned()));
     }
-    client.query("/api/v1/targets/select", &body).await
+    let selection = client.query("/api/v1/targets/select", &body);
+    let Some(service) = &args.rollout.rollout else { return selection.await };
+    require_feature(client).await?;
+    // The skipped instances come first, because they can be the reason why no host matches.
+    let instances = Instances::fetch(client, service, printer).await?;
+    let selected: SelectedTargets = selection.await?;
+    let at_once = args.at_once.map_or(1, |share| share.of(selected.targets.len()));
+    instances.check(&selected.targets, at_once, args.rollout.allow_outage)?;
+    Ok(selected)
+}
+
+pub(super) fn milliseconds(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn spec_of(args: &RunArgs) -> RunSpec {
-    let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let mut spec = RunSpec::new(args.method.clone(), &args.command);
+    if let Some(rollout) = args.rollout.to_rollout() {
+        spec = spec.with_rollout(rollout);
+    }
     (spec.domain, spec.user, spec.folder, spec.environment) =
         (args.domain.clone(), args.user.clone(), args.folder.clone(), args.env.clone());
     (spec.max_output, spec.max_memory, spec.max_file_size) = (args.max_output, args.max_memory, args.max_file_size);
-    (spec.max_processes, spec.timeout_ms, spec.retries) = (args.max_processes, ms(args.timeout), args.retry);
-    spec.expires_ms = args.expires.or(args.at_once.map(|_| ROLLING_EXPIRY)).map_or(spec.expires_ms, ms);
+    (spec.max_processes, spec.timeout_ms, spec.retries) = (args.max_processes, milliseconds(args.timeout), args.retry);
+    spec.expires_ms = args.expires.or(args.at_once.map(|_| ROLLING_EXPIRY)).map_or(spec.expires_ms, milliseconds);
     spec
 }
 

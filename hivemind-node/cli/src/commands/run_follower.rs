@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_api::model::{Run, RunDetail, RunOutput, RunTarget, RunTargetState};
+use hivemind_api::model::{DescribedRun, DescribedRunDetail, Run, RunOutput, RunTarget, RunTargetState};
 use hivemind_client::internal::RetryPolicy;
 use hivemind_client::percent_encoded;
 use hivemind_core::keys::Hasher;
@@ -42,7 +42,8 @@ const MAX_NAMES: usize = 10;
 /// What is known about a run. With `--json`, this is printed.
 #[derive(Serialize)]
 pub(crate) struct RunState {
-    pub(crate) run: Run,
+    #[serde(rename = "run")]
+    pub(crate) described: DescribedRun,
     #[serde(serialize_with = "values")]
     pub(crate) targets: BTreeMap<String, RunTarget>,
     /// `None` if no voter could tell.
@@ -57,17 +58,22 @@ fn values<S: serde::Serializer>(targets: &BTreeMap<String, RunTarget>, to: S) ->
 
 impl RunState {
     pub(crate) async fn load(client: &ApiClient, id: &str) -> Result<Self, CliError> {
-        let first: RunDetail = client.get(&format!("/api/v1/runs/{}", percent_encoded(id))).await?;
-        let mut state = RunState { run: first.run.clone(), targets: BTreeMap::new(), unreachable: None, version: 0 };
+        let first: DescribedRunDetail = client.get(&format!("/api/v1/runs/{}", percent_encoded(id))).await?;
+        let mut state = RunState { described: first.run.clone(), targets: BTreeMap::new(), unreachable: None, version: 0 };
         if state.add(first) {
             state.update(client, Duration::ZERO).await?;
         }
         Ok(state)
     }
 
+    pub(crate) fn run(&self) -> &Run {
+        &self.described.run
+    }
+
     /// Returns whether there are further changes.
-    fn add(&mut self, detail: RunDetail) -> bool {
-        (self.run, self.version) = (detail.run, detail.next);
+    fn add(&mut self, detail: DescribedRunDetail) -> bool {
+        self.described = detail.run;
+        self.version = detail.next;
         self.unreachable = detail.unreachable.map(BTreeSet::from_iter).or(self.unreachable.take());
         self.targets.extend(detail.targets.into_iter().map(|target| (target.host.clone(), target)));
         detail.more
@@ -76,7 +82,7 @@ impl RunState {
     /// Reads the changes, and waits for one up to this time. Goes on while the node restarts.
     pub(crate) async fn update(&mut self, client: &ApiClient, wait: Duration) -> Result<(), CliError> {
         loop {
-            let id = &self.run.id;
+            let id = &self.run().id;
             let path = format!("/api/v1/runs/{id}?after={}&wait={}ms", self.version, wait.as_millis());
             match NODE_RETRIES.run(|| client.get(&path)).await {
                 Err(CliError::NoAnswer(error)) => {
@@ -104,7 +110,7 @@ impl RunState {
             self.targets.get(*host).is_some_and(|target| matches!(target.state, RunTargetState::Taken | RunTargetState::Running))
         };
         let absent = self.unreachable.iter().flatten().filter(is_active).count();
-        self.run.at_once > 0 && absent >= self.run.at_once as usize
+        self.run().at_once > 0 && absent >= self.run().at_once as usize
     }
 }
 
@@ -209,8 +215,11 @@ impl Follower<'_> {
         let blockers: BTreeSet<&str> = self.state.targets.values().filter_map(|target| target.waits_for.as_deref()).collect();
         if !blockers.is_empty() {
             let runs = name_list(blockers.into_iter());
-            self.printer
-                .note(&format!("on some hosts, this command waits for the end of run {runs}; commands with another --domain do not"));
+            let rule = match self.state.described.rollout {
+                Some(_) => "a service has one rollout at a time, and a host one command of each --domain",
+                None => "commands with another --domain do not",
+            };
+            self.printer.note(&format!("on some hosts, this command waits for the end of run {runs}; {rule}"));
         }
         let (mut last_activity, mut last_update) = (Instant::now(), Instant::now());
         loop {
@@ -224,7 +233,7 @@ impl Follower<'_> {
             } else if !waits_for_all && last_activity.elapsed() >= ABSENCE_TIMEOUT {
                 return Ok(());
             }
-            if self.state.run.succeeded + self.state.run.failed == self.state.run.targets {
+            if self.state.run().succeeded + self.state.run().failed == self.state.run().targets {
                 sleep(if has_read { Duration::ZERO } else { POLL_INTERVAL / 5 }).await;
             } else if !has_read || last_update.elapsed() >= POLL_INTERVAL {
                 self.state.update(&self.client, if has_read { Duration::ZERO } else { POLL_INTERVAL }).await?;
@@ -250,7 +259,7 @@ impl Follower<'_> {
         let mut has_more = wanted.get(MAX_READS).is_some_and(|(host, _)| has_ended(&self.state.targets[*host]));
         let mut reads = JoinSet::new();
         for (host, output) in wanted.into_iter().take(MAX_READS) {
-            let (client, id, host, offset) = (Arc::clone(&self.client), self.state.run.id.clone(), host.clone(), output.position.offset);
+            let (client, id, host, offset) = (Arc::clone(&self.client), self.state.run().id.clone(), host.clone(), output.position.offset);
             reads.spawn(async move { (read_output(&client, &id, &host, offset).await, host) });
         }
         let mut reads = reads.join_all().await;
@@ -308,8 +317,23 @@ impl Follower<'_> {
         Ok(())
     }
 
+    /// A host on which a rollout fails gives the next step itself. After a cancellation or a crash, it cannot.
+    fn note_unfinished_turns(&self) {
+        let Some(service) = &self.state.described.rollout else { return };
+        let is_unfinished = |target: &&RunTarget| match target.state {
+            RunTargetState::Running | RunTargetState::Interrupted => true,
+            RunTargetState::Cancelled => target.output.is_some(),
+            _ => false,
+        };
+        let hosts: Vec<&str> = self.state.targets.values().filter(is_unfinished).map(|target| target.host.as_str()).collect();
+        if !hosts.is_empty() {
+            let hosts = name_list(hosts.into_iter());
+            self.printer.note(&format!("{service} may stay drained on {hosts}; the next rollout starts there"));
+        }
+    }
+
     fn summarize(&self) -> Result<(), CliError> {
-        let Run { id, targets, succeeded, failed, .. } = &self.state.run;
+        let Run { id, targets, succeeded, failed, .. } = self.state.run();
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for target in self.state.targets.values().filter(|target| target.exit_status != Some(0) || target.reason.is_some()) {
             let obstacle = if self.state.is_unreachable(&target.host) { "not reachable" } else { "--at-once has no free place" };
@@ -321,16 +345,17 @@ impl Follower<'_> {
             self.printer.result(&self.state, |_| String::new())?;
         } else {
             groups.into_iter().for_each(|(text, hosts)| self.printer.note(&format!("{}: {text}", name_list(hosts.into_iter()))));
+            self.note_unfinished_turns();
             self.printer.note(&format!("run {id}: {succeeded} of {targets} {} succeeded", if *targets == 1 { "host" } else { "hosts" }));
         }
         match (targets - succeeded - failed, failed) {
             (0, 0) => Ok(()),
             (0, _) => Err(CliError::AlreadyReported),
             (open, _) => {
-                let cancel = if self.state.run.active > 0 { "cancel --force" } else { "cancel" };
-                let is_waiting = self.state.run.active < open;
+                let cancel = if self.state.run().active > 0 { "cancel --force" } else { "cancel" };
+                let is_waiting = self.state.run().active < open;
                 let until = if is_waiting {
-                    format!(", which can start it until {}", format_time(Some(self.state.run.expires_ms)))
+                    format!(", which can start it until {}", format_time(Some(self.state.run().expires_ms)))
                 } else {
                     String::new()
                 };

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{CancelBody, HostMethod, PossibleTarget, Run, RunRef, RunTarget, RunTargetState, Runs};
+use hivemind_api::model::{CancelBody, DescribedRun, DescribedRuns, HostMethod, PossibleTarget, Run, RunRef, RunTarget, RunTargetState};
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
@@ -102,31 +102,35 @@ fn counts(run: &Run) -> String {
 }
 
 async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
-    let mut all = Runs { runs: Vec::new(), next: Some(0) };
+    let mut all = DescribedRuns::default();
+    all.next = Some(0);
     while let Some(after) = all.next.filter(|_| all.runs.len() < args.last) {
         let limit = (args.last - all.runs.len()).min(1000);
-        let page: Runs = client.get(&format!("/api/v1/runs?filter={}&after={after}&limit={limit}", percent_encoded(&args.filter))).await?;
+        let page: DescribedRuns =
+            client.get(&format!("/api/v1/runs?filter={}&after={after}&limit={limit}", percent_encoded(&args.filter))).await?;
         all.runs.extend(page.runs);
         all.next = page.next;
     }
-    let row = |run: &Run| {
+    let row = |DescribedRun { run, rollout, .. }: &DescribedRun| {
+        let rollout = rollout.as_ref().map(|service| format!("[rollout of {service}] ")).unwrap_or_default();
         vec![
             run.id.clone(),
             rfc3339(Timestamp(run.time_ms)),
             run.author.clone(),
             counts(run),
-            shortened(&command_text(&run.method, &run.arguments)),
+            shortened(&(rollout + &command_text(&run.method, &run.arguments))),
         ]
     };
     printer.data(&all, |all| table(&["ID", "SENT", "BY", "HOSTS", "COMMAND"], all.runs.iter().rev().map(row)))
 }
 
 fn describe(state: &RunState) -> String {
-    let run = &state.run;
+    let run = state.run();
     let is_waiting = run.succeeded + run.failed + run.active < run.targets;
     let facts = [
         ("run", Some(run.id.clone())),
         ("command", Some(command_text(&run.method, &run.arguments))),
+        ("rollout", state.described.rollout.clone()),
         ("subject", Some(format!("HOST.command.{}.{}", run.method, run.domain))),
         ("user", run.user.clone()),
         ("folder", run.folder.clone()),
@@ -165,7 +169,7 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
         let mut has_more = has_started;
         while has_more {
             let bytes;
-            (bytes, has_more) = read_output(client, &state.run.id, host, position.offset).await?;
+            (bytes, has_more) = read_output(client, &state.run().id, host, position.offset).await?;
             position.advance(&bytes);
             if is_terminal { printer.text(&lines.add(&bytes, MAX_WAITING_BYTES, ""))? } else { printer.content(&bytes)? }
         }
@@ -188,7 +192,7 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
 async fn cancel(client: &ApiClient, id: &str, force: bool, printer: &Printer) -> Result<(), CliError> {
     let run: RunRef = client.post(&format!("/api/v1/runs/{}/cancel", percent_encoded(id)), &CancelBody { force }).await?;
     let state = RunState::load(client, &run.id).await.ok();
-    printer.result(&run, |RunRef { id }| match state.as_ref().map(|state| (&state.run.cancelled, state.run.active)) {
+    printer.result(&run, |RunRef { id }| match state.as_ref().map(|state| (&state.run().cancelled, state.run().active)) {
         Some((None, _)) => format!("run {id} had ended already\n"),
         Some((Some(_), 1..)) => format!("cancelled run {id}; `hivemind runs show {id}` shows when its commands have stopped\n"),
         Some((Some(_), 0)) | None => format!("cancelled run {id}\n"),

@@ -22,7 +22,10 @@ export const runs = (signal) => (param("name") ? oneRun(signal) : allRuns(signal
 const openTargets = (run) => run.targets - run.succeeded - run.failed;
 
 /** @param {Run} run */
-const command = (run) => h("span.mono", {}, [...(run.method === "shellcommand" ? [] : [run.method]), ...run.arguments].join(" "));
+const command = (run) => [
+  h("span.mono", {}, [...(run.method === "shellcommand" ? [] : [run.method]), ...run.arguments].join(" ")),
+  run.rollout !== undefined && h("span.note", {}, ` rollout of ${run.rollout}`),
+];
 
 /** @param {Run} run */
 const progress = (run) => [

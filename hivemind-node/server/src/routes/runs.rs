@@ -11,6 +11,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
+use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::host_selector::{BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL};
 use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunId, SignedRun, TargetState};
 use hivemind_core::wire::run_order::{KnownHost, QuestionError};
@@ -50,14 +51,14 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .batch_json::<model::SelectorBody>()
     .handled_by(|request| Box::pin(select(request))),
-    Operation::read_records::<model::Runs>("/api/v1/runs", "listRuns", "The runs, the newest first")
+    Operation::read_records::<model::DescribedRuns>("/api/v1/runs", "listRuns", "The runs, the newest first")
         .parameters(&[])
         .handled(&WithQuery(|request, query| Box::pin(list(request, query)))),
     Operation::write_records::<model::RunRef>(Method::Post, "/api/v1/runs", "sendRun", "Send a signed run; a repetition has no effect")
         .parameters(&[])
         .batch_json::<model::RunBody>()
         .handled_by(|request| Box::pin(send(request))),
-    Operation::read_records::<model::RunDetail>("/api/v1/runs/{run}", "getRun", "A run with the states of its targets")
+    Operation::read_records::<model::DescribedRunDetail>("/api/v1/runs/{run}", "getRun", "A run with the states of its targets")
         .path_parameters(&[RUN])
         .parameters(&[WAIT])
         .handled(&WithQuery(|request, query| Box::pin(show(request, query)))),
@@ -123,7 +124,10 @@ async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, A
     let (view, client) = (request.view()?, run_client(request));
     let after = (query.after > 0).then_some(RunId(query.after));
     let runs = in_time(request, client.list(query.filter.clone(), after, query.limit as u32)).await?;
-    request.respond(&view, &model::Runs { next: runs.last().map(|oldest| oldest.id.0), runs: runs.iter().map(run_json).collect() })
+    let mut page = model::DescribedRuns::default();
+    page.runs = runs.iter().map(described_run).collect();
+    page.next = runs.last().map(|oldest| oldest.id.0);
+    request.respond(&view, &page)
 }
 
 async fn send(request: &RequestContext) -> Result<Response, ApiError> {
@@ -132,6 +136,9 @@ async fn send(request: &RequestContext) -> Result<Response, ApiError> {
     let run = STANDARD.decode(signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
     let run = run.ok_or_else(|| bad_body("`signed` is not a signed run of this version; use `hivemind run`"))?;
     let targets = targets.iter().map(|name| NodeName::new(name)).collect::<Result<_, _>>().map_err(bad_body)?;
+    if run.request.spec.rollout.is_some() {
+        request.require_feature(V0_1_3, "a rollout")?;
+    }
     let id = change(request, client.send(run, targets)).await?;
     request.respond(&view, &model::RunRef { id: id.to_string() })
 }
@@ -190,13 +197,11 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
     }
     let unreachable = timeout(REACHABILITY_TIMEOUT, client.unreachable(id)).await.ok().and_then(Result::ok);
     let RunChanges { summary, targets, through, has_more } = changes;
-    let detail = model::RunDetail {
-        targets: targets.into_iter().map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker)).collect(),
-        run: run_json(&summary),
-        unreachable: unreachable.as_deref().map(names_of),
-        next: through,
-        more: has_more,
-    };
+    let mut detail = model::DescribedRunDetail::from(described_run(&summary));
+    detail.targets = targets.into_iter().map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker)).collect();
+    detail.unreachable = unreachable.as_deref().map(names_of);
+    detail.next = through;
+    detail.more = has_more;
     request.respond(&view, &detail)
 }
 
@@ -260,6 +265,12 @@ fn host_json(KnownHost { name, is_reachable, description }: KnownHost) -> model:
         labels: description.labels.into_iter().filter(|label| !label.starts_with(BUILT_IN_LABEL)).collect(),
         methods: methods.collect(),
     }
+}
+
+fn described_run(run: &RunSummary) -> model::DescribedRun {
+    let mut described = model::DescribedRun::from(run_json(run));
+    described.rollout = run.spec().rollout.as_ref().map(|rollout| rollout.service.clone());
+    described
 }
 
 fn run_json(run: &RunSummary) -> model::Run {

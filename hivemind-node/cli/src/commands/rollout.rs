@@ -1,0 +1,140 @@
+//! `hivemind run --rollout`: its options, and what the tool can tell before a host is touched. Each host decides again in its turn.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use clap::Args;
+use hivemind_api::model::{Features, ListedInstance, ServiceStatus};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::run::Rollout;
+use hivemind_sections::catalog::names;
+
+use super::run::milliseconds;
+use super::run_follower::name_list;
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_services_with_down;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// The options of a rollout.
+#[derive(Clone, Debug, Args)]
+pub struct RolloutArgs {
+    /// On one host of this service after the other: drain it, run the command, wait for a passing check, and resume. Stop at the first failure
+    #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", help_heading = "Rollout")]
+    pub rollout: Option<String>,
+    /// Time between the drain and the command, for DNS caches and proxies. Default: 10s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    pub drain_time: Option<Duration>,
+    /// Then wait up to this time for open connections. Default: 30s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    pub drain_timeout: Option<Duration>,
+    /// The check must pass within this time after the command. Default: 1m
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    pub healthy_timeout: Option<Duration>,
+    /// It must pass once more after this time. Default: 2s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    pub min_healthy: Option<Duration>,
+    /// Also drain the last healthy instance
+    #[arg(long, requires = "rollout", help_heading = "Rollout")]
+    pub allow_outage: bool,
+}
+
+impl RolloutArgs {
+    pub(super) fn to_rollout(&self) -> Option<Rollout> {
+        let mut rollout = Rollout::new(self.rollout.as_ref()?);
+        rollout.drain_time_ms = self.drain_time.map_or(rollout.drain_time_ms, milliseconds);
+        rollout.drain_timeout_ms = self.drain_timeout.map_or(rollout.drain_timeout_ms, milliseconds);
+        rollout.healthy_timeout_ms = self.healthy_timeout.map_or(rollout.healthy_timeout_ms, milliseconds);
+        rollout.min_healthy_ms = self.min_healthy.map_or(rollout.min_healthy_ms, milliseconds);
+        rollout.allows_outage = self.allow_outage;
+        Some(rollout)
+    }
+}
+
+fn parse_service(text: &str) -> Result<String, String> {
+    if text.is_empty() || text.contains([':', ',']) {
+        return Err("write the name of one service, without a port".to_owned());
+    }
+    Ok(names::label(text))
+}
+
+/// The node checks this too, but an older one would complain about an invalid variable.
+pub(super) async fn require_feature(client: &ApiClient) -> Result<(), CliError> {
+    let features = match client.get::<Features>("/api/v1/features").await {
+        Err(CliError::Denied(_)) => return Ok(()),
+        listed => listed?.features,
+    };
+    if features.iter().any(|feature| feature.name == V0_1_3 && feature.enabled) {
+        return Ok(());
+    }
+    Err(CliError::Refused(format!("a rollout needs the feature {V0_1_3}; upgrade all hosts, and see `hivemind features list`")))
+}
+
+/// The instances of the service of a rollout, as far as the tool can list them.
+pub(super) struct Instances(Vec<ListedInstance>);
+
+impl Instances {
+    /// Also names the instances that the rollout skips.
+    pub(super) async fn fetch(client: &ApiClient, service: &str, printer: &Printer) -> Result<Self, CliError> {
+        let mut instances = match fetch_services_with_down(client).await {
+            Ok(page) => page.services,
+            // The grant for runs is enough for a rollout.
+            Err(CliError::Denied(_)) => {
+                printer.note("this credential cannot list services; if the registry has instances, they are skipped");
+                Vec::new()
+            }
+            Err(error) => return Err(error),
+        };
+        instances.retain(|listed| listed.detail.instance.name == service);
+        if let Some(skipped) = list(instances.iter().filter(|listed| is_only_in_registry(listed))) {
+            printer.note(&format!("skipping the instances of the registry: {skipped}"));
+        }
+        Ok(Instances(instances))
+    }
+
+    /// Refuses a rollout to these hosts that would stop halfway, or take all healthy instances at once. `targets` is sorted.
+    pub(super) fn check(&self, targets: &[String], at_once: u32, allows_outage: bool) -> Result<(), CliError> {
+        let is_target = |listed: &ListedInstance| targets.binary_search(&listed.detail.instance.host).is_ok();
+        if let Some(unchecked) =
+            list(self.0.iter().filter(|listed| is_target(listed) && !is_only_in_registry(listed) && !has_check(listed)))
+        {
+            return Err(CliError::Refused(format!(
+                "a rollout needs a health check to tell whether a release works, and there is none for {unchecked}; add `check` to the service"
+            )));
+        }
+        let is_healthy = |listed: &&ListedInstance| {
+            matches!(listed.detail.instance.status, ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked)
+        };
+        let hosts: BTreeSet<&String> = self.0.iter().filter(is_healthy).map(|listed| &listed.detail.instance.host).collect();
+        // Hosts that start together would each count on the others. A single one notices that it is the last.
+        if !allows_outage && (2..=at_once as usize).contains(&hosts.len()) && self.0.iter().filter(is_healthy).all(is_target) {
+            let count = hosts.len();
+            return Err(CliError::Refused(format!(
+                "this would drain all {count} healthy hosts together; lower --at-once, or pass --allow-outage"
+            )));
+        }
+        Ok(())
+    }
+}
+
+fn has_check(listed: &ListedInstance) -> bool {
+    listed.detail.identity.as_ref().is_some_and(|identity| !identity.checks.is_empty())
+}
+
+/// A host can publish an instance of the registry too. On a member, only that gives it a check.
+fn is_only_in_registry(listed: &ListedInstance) -> bool {
+    let instance = &listed.detail.instance;
+    instance.member_id.is_none() || (instance.registered.is_some() && !has_check(listed))
+}
+
+/// `None` for an empty list.
+fn list<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> Option<String> {
+    let describe = |listed: &ListedInstance| {
+        let instance = &listed.detail.instance;
+        let entry = instance.registered.as_ref().map(|registration| format!(" (/{})", registration.entry)).unwrap_or_default();
+        format!("{}:{} on {}{entry}", instance.name, instance.port, instance.host)
+    };
+    let texts: Vec<String> = instances.map(describe).collect();
+    if texts.is_empty() { None } else { Some(name_list(texts.iter().map(String::as_str))) }
+}
