@@ -99,3 +99,32 @@ fn a_host_follows_the_address_of_its_machine() {
     let ask = || voter.namespaces.sh("dig +short @127.0.0.1 -p 5300 h4.node.hive A h5.node.hive A");
     until(ask, || (ask() == "10.0.0.15\n").then_some(()));
 }
+
+#[test]
+fn a_host_publishes_a_stable_ipv6_address() {
+    let network = VirtualNetwork::new();
+    let [voter, routed, by_network] = [1, 2, 3].map(|number| Host::in_network(&network, number, Family::V6));
+    voter.set_up(&["init", "--roles", "dns_processor,host"]).success();
+    let _daemon = voter.start_daemon();
+    let token = voter.create_token(&["--uses", "2"]);
+    for (host, number) in [(&routed, 2), (&by_network, 3)] {
+        // It gets a temporary and a deprecated address. A third stays tentative, because its link is down.
+        host.namespaces.sh(&format!(
+            "echo 2 > /proc/sys/net/ipv6/conf/eth0/use_tempaddr; echo 0 > /proc/sys/net/ipv6/conf/eth0/accept_dad
+             ip addr change fd00::{number}/64 dev eth0 nodad mngtmpaddr
+             ip addr add fd00::d{number}/64 dev eth0 nodad preferred_lft 0
+             ip link add eth1 type veth peer name peer1; ip addr add fd00::e{number}/128 dev eth1"
+        ));
+        let route = || host.namespaces.sh("ip route get fd00::1");
+        until(route, || (!route().contains(&format!("src fd00::{number} "))).then_some(()));
+    }
+    set_up_without_address(&routed, &["join", &token]);
+    set_up_without_address(&by_network, &["join", &token, "--address", "fd00::/64"]);
+    let _daemons = [&routed, &by_network].map(Host::start_daemon);
+    wait_for_address(&voter, &routed, "fd00::2");
+    wait_for_address(&voter, &by_network, "fd00::3");
+
+    // The host leaves an address before it expires.
+    routed.namespaces.sh("ip addr add fd00::12/64 dev eth0 nodad mngtmpaddr; ip addr change fd00::2/64 dev eth0 nodad preferred_lft 0");
+    wait_for_address(&voter, &routed, "fd00::12");
+}

@@ -83,12 +83,19 @@ impl fmt::Display for AddressChoice {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_net::internal::AddressState;
+
     use super::*;
 
     #[test]
     fn an_address_is_chosen_by_its_network_or_interface() {
         let own = [("lo", "10.0.0.100"), ("eth1", "fd00::7"), ("eth1", "10.1.0.7"), ("bond0.20", "10.2.0.7")];
-        let own = own.map(|(name, ip)| OwnAddress { ip: ip.parse().unwrap(), interface: name.to_owned(), is_on_loopback: name == "lo" });
+        let own = own.map(|(name, ip)| OwnAddress {
+            ip: ip.parse().unwrap(),
+            interface: name.to_owned(),
+            is_on_loopback: name == "lo",
+            state: AddressState::Stable,
+        });
         let find = |text: &str| text.parse::<AddressChoice>().unwrap().find_among(&own).map(|ip| ip.to_string());
         for (text, expected) in [
             ("10.0.0.0/8", "10.1.0.7"),

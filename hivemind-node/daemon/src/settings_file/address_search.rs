@@ -95,9 +95,10 @@ impl AddressSearch {
         let routed = self.route_source(stored);
         let routed_as_before = routed.filter(|ip| own.iter().filter(is_on_interface).any(|own| own.ip == *ip));
         // The peers may have moved too, so that the routes to their old addresses mean nothing.
-        let successor = own.iter().find(|own| {
+        let successors = own.iter().filter(|own| {
             interface == Some(&own.interface) && !own.is_on_loopback && stored.is_some_and(|stored| stored.is_ipv4() == own.ip.is_ipv4())
         });
+        let successor = successors.min_by_key(|own| own.rank());
         let fresh = routed_as_before.or(successor.map(|own| own.ip)).or(routed);
         let no_route = || "this machine has no route to the cluster; set `addresses`, or pass --address".to_owned();
         let ip = choose(stored, fresh.ok_or_else(no_route), own)?;

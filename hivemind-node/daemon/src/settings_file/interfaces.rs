@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use hivemind_net::internal::{AddressState, Ipv6Table};
 use nix::ifaddrs::getifaddrs;
 use nix::net::if_::InterfaceFlags;
 
@@ -11,17 +12,19 @@ pub(super) struct OwnAddress {
     pub(super) ip: IpAddr,
     pub(super) interface: String,
     pub(super) is_on_loopback: bool,
+    pub(super) state: AddressState,
 }
 
 impl OwnAddress {
     /// Lower is better. Several machines often share a virtual address on the loopback interface, so such an address comes last.
-    pub(super) fn rank(&self) -> (bool, bool) {
-        (self.is_on_loopback, self.ip.is_ipv6())
+    pub(super) fn rank(&self) -> (bool, bool, AddressState) {
+        (self.is_on_loopback, self.ip.is_ipv6(), self.state)
     }
 }
 
-/// Lists the addresses, without link-local ones.
+/// Lists the addresses, without link-local ones and duplicates of other machines.
 pub(super) fn own_addresses() -> Result<Vec<OwnAddress>, String> {
+    let ipv6_table = Ipv6Table::read();
     let mut own = Vec::new();
     for entry in getifaddrs().map_err(|error| format!("cannot list the addresses of this machine: {error}"))? {
         let Some(address) = entry.address else { continue };
@@ -32,9 +35,11 @@ pub(super) fn own_addresses() -> Result<Vec<OwnAddress>, String> {
                 ip,
                 interface: entry.interface_name,
                 is_on_loopback: entry.flags.contains(InterfaceFlags::IFF_LOOPBACK),
+                state: ipv6_table.state_of(ip),
             });
         }
     }
+    own.retain(|own| own.state != AddressState::Duplicate);
     Ok(own)
 }
 

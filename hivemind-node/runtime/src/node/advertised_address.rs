@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
+use hivemind_net::internal::Ipv6Table;
 use hivemind_net::source_address;
 
 use crate::seeds::Seed;
@@ -47,8 +48,10 @@ pub(super) fn kept_aboard(routed: Option<AdvertisedAddresses>, folder: &Path) ->
 }
 
 /// The address from which this machine reaches the first of `peers` that it has a route to, or else the address of its default route.
+/// A stable IPv6 address takes the place of a temporary or deprecated one.
 pub fn own_address(peers: impl Iterator<Item = SocketAddr>) -> Option<IpAddr> {
     // Documentation addresses (RFC 5737, RFC 3849) stand for the rest of the world.
     let elsewhere = [SocketAddr::from(([192, 0, 2, 1], 9)), SocketAddr::from(([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1], 9))];
-    peers.chain(elsewhere).find_map(source_address)
+    let source = peers.chain(elsewhere).find_map(source_address)?;
+    Some(if source.is_ipv6() { Ipv6Table::read().lasting_address(source) } else { source })
 }

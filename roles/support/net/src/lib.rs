@@ -6,10 +6,10 @@ mod fair_slot_pool;
 pub mod grpc;
 #[cfg(feature = "http")]
 pub mod http;
-#[cfg(feature = "http")]
 #[doc(hidden)]
 pub mod internal;
 mod ipv4_fallback;
+mod ipv6_table;
 mod listener;
 mod local_address;
 mod source_network;
