@@ -39,7 +39,8 @@ class Agent:
     def resolve(self, question: str) -> tuple[str, list[str]]:
         """The status and the sorted data of an answer. SRV records have the addresses of their targets, if the answer includes these."""
         name, record_type = question.split()
-        reply = lookup(self.dns_port, name, record_type)
+        # With recursion, the server would look up the invented host names of a test.
+        reply = lookup(self.dns_port, name, record_type, flags=0)
         records = reply.answers + reply.additional
         addresses = {record.name: record.data for record in records if record.type in ("A", "AAAA")}
         found = [record.data.split() for record in records if record.type in (record_type, "CNAME")]

@@ -30,9 +30,9 @@ class Reply:
     additional: list[Record]
 
 
-def lookup(port: int, name: str, record_type: str = "A") -> Reply:
+def lookup(port: int, name: str, record_type: str = "A", flags: int = RECURSION_DESIRED) -> Reply:
     """Asks a port on loopback. It uses TCP, so the reply has all records."""
-    query = _query(name, record_type)
+    query = _query(name, record_type, flags)
     with socket.create_connection(("127.0.0.1", port), timeout=30) as client, client.makefile("rb") as reader:
         client.sendall(len(query).to_bytes(2) + query)
         data = reader.read(int.from_bytes(reader.read(2)))
@@ -43,7 +43,7 @@ def lookup(port: int, name: str, record_type: str = "A") -> Reply:
 
 def lookup_over_udp(address: str, port: int, name: str, timeout: float) -> Reply:
     """Asks for the A records, with a single packet."""
-    query = _query(name, "A")
+    query = _query(name, "A", RECURSION_DESIRED)
     with socket.socket(type=socket.SOCK_DGRAM) as client:
         client.settimeout(timeout)
         client.connect((address, port))
@@ -51,9 +51,9 @@ def lookup_over_udp(address: str, port: int, name: str, timeout: float) -> Reply
         return _reply(query, client.recv(512))
 
 
-def _query(name: str, record_type: str) -> bytes:
+def _query(name: str, record_type: str, flags: int) -> bytes:
     labels = [*name.removesuffix(".").encode().split(b"."), b""]
-    query = struct.pack("!6H", 1, RECURSION_DESIRED, 1, 0, 0, 0)
+    query = struct.pack("!6H", 1, flags, 1, 0, 0, 0)
     query += b"".join(bytes([len(label)]) + label for label in labels)
     return query + struct.pack("!2H", TYPES[record_type], CLASS_INTERNET)
 

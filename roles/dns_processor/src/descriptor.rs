@@ -145,7 +145,11 @@ fn metrics(statistics: &Statistics) -> Vec<Metric> {
         ("hivemind_dns_answers_total", "DNS responses with records.", statistics.answers),
         ("hivemind_dns_no_data_total", "DNS responses for a name without records of the queried type.", statistics.no_data),
         ("hivemind_dns_nxdomain_total", "DNS responses for a name that does not exist.", statistics.nx_domain),
-        ("hivemind_dns_servfail_total", "DNS responses with SERVFAIL, because the zone is not complete yet.", statistics.serv_fail),
+        (
+            "hivemind_dns_servfail_total",
+            "DNS responses with SERVFAIL, because the zone is not complete yet, or the host names of a service do not resolve.",
+            statistics.serv_fail,
+        ),
         ("hivemind_dns_refused_total", "DNS responses with REFUSED, for a name or type that is not served.", statistics.refused),
         ("hivemind_dns_truncated_total", "Truncated DNS responses.", statistics.truncated),
         ("hivemind_dns_limited_total", "DNS responses truncated by the reflection limit.", statistics.limited),

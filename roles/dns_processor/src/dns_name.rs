@@ -48,6 +48,12 @@ impl DnsName {
         }
     }
 
+    /// Copies a valid, uncompressed name in any letter case.
+    #[cfg(feature = "io")]
+    pub(crate) fn of_wire(wire: &[u8]) -> Self {
+        DnsName(wire.iter().map(u8::to_ascii_lowercase).collect())
+    }
+
     /// The name that consists of `label` and this name.
     ///
     /// # Errors

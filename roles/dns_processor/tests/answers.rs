@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use domain::base::iana::{Class, Rcode, Rtype};
 use hivemind_dns_processor::answer::{Code, Outcome, Transport, answer};
 use hivemind_dns_processor::zone::{Zone, ZoneSettings};
-use hivemind_sections::RecordData;
+use hivemind_sections::catalog::{HostServices, ServiceEntry};
+use hivemind_sections::{RecordData, Section as _};
 
 use crate::fixture::{
     Host, UDP, ask, cname, example, node, query, query_edns, query_in, record, respond, service, settings, txt, with_opt, zone,
@@ -291,7 +292,7 @@ fn error_responses_repeat_the_question_and_edns() {
 }
 
 /// A zone with `count` instances of the service web.
-fn zone_with_instances(count: u8) -> Zone {
+pub(crate) fn zone_with_instances(count: u8) -> Zone {
     let names: Vec<_> = (0..count).map(|at| format!("h{at}")).collect();
     let hosts: Vec<_> = names
         .iter()
@@ -330,6 +331,49 @@ fn some_addresses_of_a_service_are_a_complete_answer() {
         let response = ask(&zone, name, Rtype::A);
         assert_eq!((response.message.header().tc(), response.answers().len() > 20), (is_truncated, true), "{name}");
     }
+}
+
+#[test]
+fn an_iterative_resolver_is_sent_to_tcp_for_all_addresses_of_a_service() {
+    let mut without_recursion = query_edns("web.service.hive", Rtype::A, 1232, 0);
+    without_recursion[2] = 0;
+    for (instances, is_truncated) in [(74, false), (75, true)] {
+        assert_eq!(respond(&zone_with_instances(instances), &without_recursion, UDP).message.header().tc(), is_truncated);
+    }
+}
+
+/// The example, with a service `db` whose instances have these host names.
+fn zone_with_host_names(names: &[&str]) -> Zone {
+    let instances = (1..).zip(names).map(|(port, name)| {
+        let mut entry = ServiceEntry::new("db", port);
+        entry.address = (*name).to_owned();
+        entry
+    });
+    let mut host = Host::default().published("db", 20);
+    host.sections.insert(HostServices::kind(), HostServices::new(instances.collect()).encode().into());
+    let mut edit = example().edit();
+    edit.set_host(node(20), Some(host));
+    edit.finish()
+}
+
+#[test]
+fn a_service_has_the_addresses_of_those_host_names_that_resolve() {
+    let zone = zone_with_host_names(&["one.example.org", "web2.node.hive", "round.example.org", "db.service.hive", "db.example.com"]);
+    assert_eq!(ask(&zone, "db.service.hive", Rtype::A).answers(), ["db.service.hive. 5 A 10.0.0.11", "db.service.hive. 5 A 10.0.0.12"]);
+    assert_eq!(ask(&zone, "db.service.hive", Rtype::AAAA).answers(), ["db.service.hive. 5 AAAA fd00::11"]);
+}
+
+#[test]
+fn unresolved_host_names_take_turns_as_an_alias_that_is_not_cached() {
+    let zone = zone_with_host_names(&["db1.example.com", "db2.example.com"]);
+    let answers = BTreeSet::from_iter((0..10).map(|id| {
+        let mut bytes = query("db.service.hive", Rtype::A);
+        bytes[1] = id;
+        respond(&zone, &bytes, UDP).answers()
+    }));
+    assert_eq!(Vec::from_iter(answers), [["db.service.hive. 0 CNAME db1.example.com."], ["db.service.hive. 0 CNAME db2.example.com."]]);
+    assert_eq!(ask(&zone, "db.service.hive", Rtype::TXT).outcome, Outcome::Responded { code: Code::NoData, truncated: false });
+    assert_eq!(ask(&zone, "db.service.hive", Rtype::ANY).answers(), ask(&zone, "db.service.hive", Rtype::SRV).answers());
 }
 
 #[test]

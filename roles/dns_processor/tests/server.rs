@@ -1,5 +1,6 @@
 //! Tests the DNS server over real sockets on loopback.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
@@ -7,6 +8,7 @@ use std::time::Duration;
 
 use domain::base::Message;
 use domain::base::iana::{Rcode, Rtype};
+use domain::rdata::A;
 use hivemind_dns_processor::last_valid_store::LastValidStore;
 use hivemind_dns_processor::server::{DnsBindError, Server};
 use hivemind_types::role::Apply;
@@ -14,6 +16,7 @@ use quinn_udp::{Transmit, UdpSocketState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 
+use crate::answers::zone_with_instances;
 use crate::fixture::{Host, example, node, query};
 
 /// Prevents a test from hanging. Responses on loopback take much less.
@@ -65,6 +68,30 @@ async fn udp_and_tcp_use_the_same_port() {
     assert_eq!(read_response(&mut stream).await.as_slice(), response.as_slice());
     assert_eq!(server.statistics().answers, 2);
     server.stop().await;
+}
+
+#[tokio::test]
+async fn a_socket_that_asks_again_gets_the_same_part_of_a_large_service_from_each_server() {
+    let mut parts = BTreeSet::new();
+    for _ in 0..2 {
+        let server = Server::bind(&[localhost(0)], zone_with_instances(100)).expect("a free port");
+        let socket = UdpSocket::bind(localhost(0)).await.expect("a free port");
+        for id in 0..4 {
+            let mut bytes = query("web.service.hive", Rtype::A);
+            bytes[1] = id;
+            socket.send_to(&bytes, server.addresses()[0]).await.expect("send over loopback");
+            let mut response = [0; 512];
+            let length = with_timeout(socket.recv(&mut response)).await.expect("a response");
+            let message = Message::from_octets(&response[..length]).expect("a header");
+            let records: Vec<_> = message.answer().expect("answers").limit_to::<A>().map(|record| record.expect("an address")).collect();
+            assert!(records.len() > 20 && !message.header().tc());
+            assert!(records.iter().all(|record| record.ttl().is_zero() == (id == 0)), "a new socket may belong to a cache");
+            if id > 0 {
+                parts.insert(BTreeSet::from_iter(records.iter().map(|record| record.data().addr())));
+            }
+        }
+    }
+    assert_eq!(parts.len(), 1);
 }
 
 #[tokio::test]

@@ -24,6 +24,7 @@ mod monitoring;
 mod nat;
 mod network_failures;
 mod recovery;
+mod resolvers;
 mod rolling_restart;
 mod sites;
 mod slow_links;

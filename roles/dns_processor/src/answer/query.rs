@@ -17,6 +17,29 @@ pub(super) struct Query<'q> {
     pub(super) edns: Option<Edns>,
 }
 
+/// The kind of a client, by the flags of its query.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ClientKind {
+    /// A program, or a forwarder such as dnsmasq. It asks for recursion, and takes the answer as final.
+    Stub,
+    /// A resolver such as unbound, which follows CNAMEs itself and can use TCP. It asks for signatures, and not for recursion.
+    Iterative,
+    /// A tool that reads what the zone has, such as `dig +norecurse`. It asks for neither.
+    Inspector,
+}
+
+impl Query<'_> {
+    pub(super) fn client_kind(&self) -> ClientKind {
+        if self.header.rd() {
+            ClientKind::Stub
+        } else if self.edns.is_some_and(|edns| edns.dnssec_ok) {
+            ClientKind::Iterative
+        } else {
+            ClientKind::Inspector
+        }
+    }
+}
+
 /// A question, with the offsets of its labels.
 pub(super) struct Question<'q> {
     /// Name, type and class as received. The letter case of the name is unchanged.

@@ -35,6 +35,13 @@ pub(super) struct OwnerName<'n> {
     pub(super) name: &'n [u8],
 }
 
+/// The data of a record that the response contains.
+pub(super) struct WrittenData<'s> {
+    /// Its offset in the response.
+    pub(super) at: usize,
+    pub(super) data: &'s [u8],
+}
+
 /// The content of an SOA record (RFC 1035 section 3.3.13).
 pub(super) struct Soa<'z> {
     pub(super) zone: &'z [u8],
@@ -93,8 +100,7 @@ impl<'q, 'o> Response<'q, 'o> {
         on_record: impl FnMut(&'s [u8], usize),
     ) -> u16 {
         let start = self.out.len();
-        // Fibonacci hashing: ids that a client counts up, in any steps, also select all records equally often.
-        let query_hash = self.query.header.id().wrapping_mul(40_503);
+        let query_hash = self.query_hash();
         let mut count = self.push_records(owner, set.rtype(), set.records_from(scale(query_hash, set.len())), on_record);
         if count < set.len() {
             self.out.truncate(start);
@@ -111,6 +117,35 @@ impl<'q, 'o> Response<'q, 'o> {
         }
         self.counts[section as usize] += count;
         count
+    }
+
+    /// Whether all records of a set fit, if their name is a compression pointer.
+    pub(super) fn has_room_for(&self, set: &RrSet) -> bool {
+        self.out.len() - self.start + set.message_size() <= self.limit
+    }
+
+    /// Answers with up to `max` records of a set, as far as they fit, and returns them. Each query gets others. Their TTL is 0, so that no cache takes
+    /// them for the whole set.
+    pub(super) fn push_sample<'s>(&mut self, owner: OwnerName<'_>, set: &'s RrSet, max: u16) -> Vec<WrittenData<'s>> {
+        let hash = self.query_hash().wrapping_add(self.client.map_or(0, client_hash));
+        let records = set.records_from(scale(hash, set.len())).take(max.into());
+        let mut written = Vec::new();
+        let count =
+            self.push_records(owner, set.rtype(), records, |record, at| written.push(WrittenData { at, data: &record[RECORD_HEADER..] }));
+        written.truncate(count.into());
+        for record in &written {
+            // The TTL has four bytes. Two with the length of the data follow.
+            let data = self.start + record.at;
+            self.out[data - 6..data - 2].fill(0);
+        }
+        self.counts[MessageSection::Answer as usize] += count;
+        self.truncated |= count == 0;
+        written
+    }
+
+    /// Fibonacci hashing: ids that a client counts up, in any steps, also select all records equally often.
+    fn query_hash(&self) -> u16 {
+        self.query.header.id().wrapping_mul(40_503)
     }
 
     /// Appends records until one does not fit, and returns their number.

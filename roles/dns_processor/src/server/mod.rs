@@ -2,7 +2,9 @@
 
 mod bind;
 mod counters;
+mod outside_names;
 mod problems;
+mod query_context;
 mod reflection_limit;
 mod start;
 mod tcp;
@@ -26,6 +28,7 @@ pub use bind::DnsBindError;
 pub(crate) use bind::check_address;
 use counters::Counters;
 pub use counters::Statistics;
+use outside_names::OutsideNames;
 pub(crate) use problems::missing_address;
 
 /// The default of [`Server::limit_reflection`].
@@ -48,6 +51,7 @@ struct Shared {
     zone: watch::Sender<Arc<Zone>>,
     stop: watch::Sender<bool>,
     counters: Counters,
+    outside_names: OutsideNames,
     /// In bytes per second. 0 means no limit.
     reflection_limit: AtomicU32,
 }
@@ -63,6 +67,14 @@ impl Shared {
         let mut stop = self.stop.subscribe();
         // This cannot fail, since `self` has the sender.
         let _ = stop.wait_for(|stop| *stop).await;
+    }
+
+    /// Runs the lookups of outside names until the server is stopped.
+    async fn look_up_names(&self) {
+        tokio::select! {
+            () = self.outside_names.run() => {}
+            () = self.stopped() => {}
+        }
     }
 
     /// The current zone. Returns `last` if it is still current, which avoids changing its reference count.
@@ -118,13 +130,26 @@ impl Server {
         }
         let (zone, _) = watch::channel(Arc::new(zone));
         let (stop, _) = watch::channel(false);
-        let shared = Arc::new(Shared { zone, stop, counters: Counters::default(), reflection_limit: DEFAULT_REFLECTION_LIMIT.into() });
+        let shared = Arc::new(Shared {
+            zone,
+            stop,
+            counters: Counters::default(),
+            outside_names: OutsideNames::default(),
+            reflection_limit: DEFAULT_REFLECTION_LIMIT.into(),
+        });
         let mut server =
             Server { addresses: Vec::new(), shared, tasks: JoinSet::new(), problems: ProblemSources::default(), is_reporting: false };
         for (bound, udp, state, tcp) in sockets {
             server.start(bound, udp, state, tcp, waits_for_zone);
         }
+        server.start_lookups();
         Ok(server)
+    }
+
+    fn start_lookups(&mut self) {
+        let mut supervisor = self.problems.supervisor("looks up names outside the DNS zones");
+        let shared = self.shared.clone();
+        self.tasks.spawn(async move { while supervisor.must_restart(shared.look_up_names(), shared.stopped()).await {} });
     }
 
     fn start(&mut self, address: SocketAddr, udp: UdpSocket, state: UdpSocketState, tcp: TcpListener, waits_for_zone: bool) {

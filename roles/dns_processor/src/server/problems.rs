@@ -24,7 +24,7 @@ pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: 
             _ = zones.changed() => {}
             () = shared.stopped() => return,
         }
-        reporter.set(missing.iter().cloned().chain(unserved_data(&shared.zone())).collect());
+        reporter.set(missing.iter().cloned().chain(unserved_data(&shared.zone())).chain(shared.outside_names.problems()).collect());
     }
 }
 

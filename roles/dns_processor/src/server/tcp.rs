@@ -13,10 +13,11 @@ use hivemind_net::source_network;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, Id, JoinSet};
-use tokio::time::timeout;
+use tokio::time::{timeout, timeout_at};
 
 use super::Shared;
-use crate::answer::{Transport, answer};
+use super::query_context::QueryContext;
+use crate::answer::{Transport, answer_in_context};
 
 /// Maximum number of connections per listener. A new connection above the limit closes an idle one.
 const MAX_CONNECTIONS: usize = 256;
@@ -141,7 +142,7 @@ async fn connection(stream: TcpStream, last_activity: LastActivity, shared: Arc<
             Ok(false) => return,
             Err(_) => break,
         }
-        respond(&query, &mut responses, &shared);
+        respond(&query, &mut responses, &shared).await;
         if responses.len() < MAX_PENDING_RESPONSES && holds_message(stream.buffer()) {
             continue;
         }
@@ -174,11 +175,21 @@ fn holds_message(buffer: &[u8]) -> bool {
 }
 
 /// Answers a query. Appends the length of the response and the response.
-fn respond(query: &[u8], responses: &mut Vec<u8>, shared: &Shared) {
+async fn respond(query: &[u8], responses: &mut Vec<u8>, shared: &Shared) {
     let at = responses.len();
     responses.extend_from_slice(&[0; 2]);
     let zone = shared.zone();
-    shared.counters.count(answer(&zone, query, Transport::Tcp, responses));
+    let mut finished_lookups = shared.outside_names.finished_lookups();
+    let outcome = loop {
+        let mut context = QueryContext::new(&shared.outside_names, None);
+        let outcome = answer_in_context(&zone, query, Transport::Tcp, &mut context, responses);
+        let Some(deadline) = context.wait_until() else { break outcome };
+        if timeout_at(deadline, finished_lookups.changed()).await.is_err() {
+            break outcome;
+        }
+        responses.truncate(at + 2);
+    };
+    shared.counters.count(outcome);
     match u16::try_from(responses.len() - at - 2) {
         Ok(0) => responses.truncate(at),
         Ok(length) => responses[at..at + 2].copy_from_slice(&length.to_be_bytes()),

@@ -10,11 +10,12 @@ use rustix::net::addr::SocketAddrArg;
 use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::Shared;
+use super::query_context::{QueryContext, RecentClients, UdpClient};
 use super::reflection_limit::ReflectionLimiter;
-use crate::answer::{Transport, answer};
+use crate::answer::{Transport, answer, answer_in_context};
 use crate::zone::Zone;
 
 /// The size of a receive buffer in bytes. The kernel may combine many queries of a client into one datagram of this size.
@@ -23,6 +24,10 @@ const RECEIVE_BYTES: usize = 64 << 10;
 const RESPONSE_BYTES: usize = 128 << 10;
 /// Maximum number of batches before the task yields to others.
 const BATCHES_PER_TURN: usize = 16;
+/// Maximum number of queries that wait for lookups. Further ones are answered with what is known.
+const MAX_WAITING: usize = 256;
+/// Maximum size of a query that waits, in bytes.
+const MAX_WAITING_SIZE: usize = 512;
 
 /// Answers queries on one socket until the server stops.
 pub(super) async fn serve(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
@@ -37,10 +42,22 @@ async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared)
     // A socket that is bound to all addresses must send each response from the address that received the query.
     let is_unspecified = socket.local_addr().is_ok_and(|address| address.ip().is_unspecified());
     let mut zone = shared.zone();
+    let mut finished_lookups = shared.outside_names.finished_lookups();
     loop {
-        // An error here concerns an earlier datagram (an ICMP message). Reading it clears it.
-        if socket.readable().await.is_err() {
-            continue;
+        let deadline = batch.responder.waiting.iter().map(|query| query.deadline).min();
+        let lookup_ended = async {
+            match deadline {
+                Some(deadline) => timeout_at(deadline, finished_lookups.changed()).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            // An error here concerns an earlier datagram (an ICMP message). Reading it clears it.
+            _ = socket.readable() => {}
+            _ = lookup_ended => {
+                batch.responder.answer_waiting(&shared.zone(), shared);
+                batch.responder.send(socket, state, is_unspecified, shared).await;
+            }
         }
         zone = shared.newer_zone(zone);
         for _ in 0..BATCHES_PER_TURN {
@@ -49,10 +66,7 @@ async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared)
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(_) => continue,
             }
-            match is_unspecified {
-                true => batch.send_one_by_one(socket, state, shared).await,
-                false => batch.send_batch(socket, shared).await,
-            }
+            batch.responder.send(socket, state, is_unspecified, shared).await;
         }
         tokio::task::yield_now().await;
     }
@@ -62,13 +76,21 @@ async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared)
 struct Batch {
     queries: Vec<u8>,
     metas: [RecvMeta; BATCH_SIZE],
+    responder: Responder,
+}
+
+/// Writes and sends the responses of one socket.
+#[derive(Default)]
+struct Responder {
     /// All responses of the batch, concatenated.
     bytes: Vec<u8>,
     responses: Vec<Response>,
+    waiting: Vec<WaitingQuery>,
+    recent_clients: RecentClients,
     reflection_limiter: ReflectionLimiter,
 }
 
-/// A response in [`Batch::bytes`].
+/// A response in [`Responder::bytes`].
 struct Response {
     to: SocketAddr,
     /// The local address that received the query.
@@ -76,14 +98,27 @@ struct Response {
     slot: Range<usize>,
 }
 
+/// A query to answer.
+struct Datagram<'d> {
+    message: &'d [u8],
+    meta: &'d RecvMeta,
+    /// The end of its wait, if it has waited already.
+    deadline: Option<Instant>,
+}
+
+/// A query that waits for the lookup of an outside name.
+struct WaitingQuery {
+    message: Vec<u8>,
+    meta: RecvMeta,
+    deadline: Instant,
+}
+
 impl Default for Batch {
     fn default() -> Self {
         Batch {
             queries: vec![0; BATCH_SIZE * RECEIVE_BYTES],
             metas: [RecvMeta::default(); BATCH_SIZE],
-            bytes: Vec::with_capacity(RESPONSE_BYTES),
-            responses: Vec::with_capacity(BATCH_SIZE),
-            reflection_limiter: ReflectionLimiter::default(),
+            responder: Responder { bytes: Vec::with_capacity(RESPONSE_BYTES), ..Responder::default() },
         }
     }
 }
@@ -97,26 +132,63 @@ impl Batch {
     }
 
     fn answer(&mut self, count: usize, zone: &Zone, shared: &Shared) {
-        self.bytes.clear();
-        self.responses.clear();
-        let (limit, now) = (shared.reflection_limit.load(Ordering::Relaxed), Instant::now());
+        self.responder.clear();
+        let now = Instant::now();
         for (meta, received) in self.metas[..count].iter().zip(self.queries.chunks_exact(RECEIVE_BYTES)) {
             // The kernel may combine datagrams of the same sender (GRO). Each has `stride` bytes.
-            for query in received[..meta.len].chunks(meta.stride.max(1)) {
-                let start = self.bytes.len();
-                let mut outcome = answer(zone, query, Transport::Udp { client: meta.addr.ip() }, &mut self.bytes);
-                let extra_bytes = (self.bytes.len() - start).saturating_sub(query.len());
-                if !self.reflection_limiter.allow(meta.addr.ip(), extra_bytes, limit, now) {
-                    self.bytes.truncate(start);
-                    outcome = answer(zone, query, Transport::LimitedUdp, &mut self.bytes);
-                    shared.counters.count_limited();
-                }
-                shared.counters.count(outcome);
-                let slot = start..self.bytes.len();
-                if !slot.is_empty() {
-                    self.responses.push(Response { to: meta.addr, from: meta.dst_ip, slot });
-                }
+            for message in received[..meta.len].chunks(meta.stride.max(1)) {
+                self.responder.answer(Datagram { message, meta, deadline: None }, zone, shared, now);
             }
+        }
+    }
+}
+
+impl Responder {
+    fn clear(&mut self) {
+        self.bytes.clear();
+        self.responses.clear();
+    }
+
+    fn answer_waiting(&mut self, zone: &Zone, shared: &Shared) {
+        self.clear();
+        let now = Instant::now();
+        for query in std::mem::take(&mut self.waiting) {
+            self.answer(Datagram { message: &query.message, meta: &query.meta, deadline: Some(query.deadline) }, zone, shared, now);
+        }
+    }
+
+    /// Adds the response to a query, or lets the query wait.
+    fn answer(&mut self, Datagram { message, meta, deadline }: Datagram<'_>, zone: &Zone, shared: &Shared, now: Instant) {
+        let start = self.bytes.len();
+        let client = UdpClient { address: meta.addr, has_waited: deadline.is_some(), recent: &mut self.recent_clients };
+        let mut context = QueryContext::new(&shared.outside_names, Some(client));
+        let mut outcome = answer_in_context(zone, message, Transport::Udp { client: meta.addr.ip() }, &mut context, &mut self.bytes);
+        if let Some(wait_until) = context.wait_until() {
+            let deadline = deadline.unwrap_or(wait_until);
+            if now < deadline && self.waiting.len() < MAX_WAITING && message.len() <= MAX_WAITING_SIZE {
+                self.bytes.truncate(start);
+                self.waiting.push(WaitingQuery { message: message.to_vec(), meta: *meta, deadline });
+                return;
+            }
+        }
+        let extra_bytes = (self.bytes.len() - start).saturating_sub(message.len());
+        let limit = shared.reflection_limit.load(Ordering::Relaxed);
+        if !self.reflection_limiter.allow(meta.addr.ip(), extra_bytes, limit, now) {
+            self.bytes.truncate(start);
+            outcome = answer(zone, message, Transport::LimitedUdp, &mut self.bytes);
+            shared.counters.count_limited();
+        }
+        shared.counters.count(outcome);
+        let slot = start..self.bytes.len();
+        if !slot.is_empty() {
+            self.responses.push(Response { to: meta.addr, from: meta.dst_ip, slot });
+        }
+    }
+
+    async fn send(&self, socket: &UdpSocket, state: &UdpSocketState, is_unspecified: bool, shared: &Shared) {
+        match is_unspecified {
+            true => self.send_one_by_one(socket, state, shared).await,
+            false => self.send_batch(socket, shared).await,
         }
     }
 
@@ -178,6 +250,7 @@ mod tests {
     use tokio::sync::watch;
 
     use super::super::counters::Counters;
+    use super::super::outside_names::OutsideNames;
     use super::*;
     use crate::zone::{PublishedHost, ZoneSettings};
 
@@ -197,7 +270,13 @@ mod tests {
     fn reflected(sender: [u8; 4]) -> (usize, u64) {
         const LIMIT: u32 = 64 << 10;
         let (watch, stop) = (watch::channel(Arc::new(zone())).0, watch::channel(false).0);
-        let shared = Shared { zone: watch, stop, counters: Counters::default(), reflection_limit: AtomicU32::new(LIMIT) };
+        let shared = Shared {
+            zone: watch,
+            stop,
+            counters: Counters::default(),
+            outside_names: OutsideNames::default(),
+            reflection_limit: AtomicU32::new(LIMIT),
+        };
         let mut query = vec![0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1];
         query.extend(b"\x03big\x04hive\0\0\x10\0\x01\0\0\x29\x04\xd0\0\0\0\0\0\0");
         let mut batch = Batch::default();
@@ -207,8 +286,8 @@ mod tests {
             batch.metas[0].addr = (sender, 53).into();
             (batch.metas[0].len, batch.metas[0].stride) = (query.len(), query.len());
             batch.answer(1, &shared.zone(), &shared);
-            assert_eq!(batch.responses.len(), 1, "a real client must get a truncated response");
-            extra_bytes += batch.bytes.len().saturating_sub(query.len());
+            assert_eq!(batch.responder.responses.len(), 1, "a real client must get a truncated response");
+            extra_bytes += batch.responder.bytes.len().saturating_sub(query.len());
         }
         (extra_bytes, shared.counters.read().limited)
     }

@@ -12,7 +12,7 @@ use hivemind_types::ids::{NodeId, NodeName};
 use super::input::NameServer;
 use super::rejected_data::RejectReason;
 use super::reverse_names::reverse_name;
-use super::rrset::Record;
+use super::rrset::{Record, address_in, address_record};
 use super::settings::ZoneSettings;
 use crate::dns_name::{DnsName, NameKey, ParseNameError};
 
@@ -45,13 +45,6 @@ pub(crate) type RecordsByName = BTreeMap<(NameKey, RecordSource), Vec<Record>>;
 /// Converts collected records into a list that is sorted by name and source.
 pub(crate) fn into_name_records(records: RecordsByName) -> Vec<NameRecords> {
     records.into_iter().map(|((key, source), records)| NameRecords { key, source, records: records.into() }).collect()
-}
-
-pub(super) fn address_record(ttl: u32, address: IpAddr) -> Record {
-    match address {
-        IpAddr::V4(v4) => Record::new(Rtype::A, ttl, v4.octets()),
-        IpAddr::V6(v6) => Record::new(Rtype::AAAA, ttl, v6.octets()),
-    }
 }
 
 /// The name of a member: `<name>.node.<cluster zone>`.
@@ -124,17 +117,9 @@ pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName
     }
     let is_served = |address: Option<IpAddr>| address.is_none_or(|address| placement.serves(address));
     records.retain(|(key, _), at_name| {
-        at_name.retain(|record| is_served(address_in(record)));
+        at_name.retain(|record| is_served(address_in(record.rtype, &record.data)));
         !at_name.is_empty() && is_served(dns_names::reversed_address(&key.name().to_string()))
     });
-}
-
-fn address_in(record: &Record) -> Option<IpAddr> {
-    match record.rtype {
-        Rtype::A => <[u8; 4]>::try_from(&record.data[..]).ok().map(IpAddr::from),
-        Rtype::AAAA => <[u8; 16]>::try_from(&record.data[..]).ok().map(IpAddr::from),
-        _ => None,
-    }
 }
 
 /// Copies of the names of the cluster's zone in its [mirrors](ZoneSettings::mirrors). The targets of SRV records are in the mirror too.

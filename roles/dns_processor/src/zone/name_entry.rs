@@ -70,10 +70,10 @@ impl NameEntry {
                 active().take_while(|other| !other.is_instance()).filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
             (rtype, with_type.map(|other| other.readiness).min())
         });
-        let alias = if self.contributions.has_cname() { alias_of_service(active()) } else { None };
+        let uses_host_names = self.contributions.has_cname() && !has_address(active());
         let is_used = |contribution: &Contribution, record: &Record| {
             if record.rtype == Rtype::CNAME && contribution.is_instance() {
-                return alias == Some(&record.data[..]);
+                return uses_host_names;
             }
             !owners.is_empty()
                 || best_addresses.iter().all(|(of, best)| *of != record.rtype || best.is_none_or(|best| contribution.readiness == best))
@@ -92,8 +92,8 @@ impl NameEntry {
         if near.len() == count {
             return None;
         }
-        let alias = alias_of_service(near.iter().copied());
-        let is_used = |_: &Contribution, record: &Record| record.rtype != Rtype::CNAME || alias == Some(&record.data[..]);
+        let uses_host_names = !has_address(near.iter().copied());
+        let is_used = |_: &Contribution, record: &Record| record.rtype != Rtype::CNAME || uses_host_names;
         let builders = collect_records(near.iter().copied(), self.contributions.types(), is_used);
         let record_sets = builders.into_iter().map(RrSetBuilder::finish).collect();
         Some(Arc::new(NameEntry { record_sets, is_service: true, ..NameEntry::default() }))
@@ -112,6 +112,11 @@ impl NameEntry {
     /// Whether this is the name of a service. Then each record belongs to one of its instances.
     pub(crate) fn is_service(&self) -> bool {
         self.is_service
+    }
+
+    /// The host names of a service's instances, as CNAME records. `None` if an instance has an IP address.
+    pub(crate) fn host_names(&self) -> Option<&RrSet> {
+        if self.is_service { self.set(Rtype::CNAME) } else { None }
     }
 
     /// Whether this is the name of a member of the cluster.
@@ -142,16 +147,9 @@ fn exclusive_cname(contribution: &Contribution) -> Option<&[u8]> {
     contribution.cname().filter(|_| !contribution.is_instance())
 }
 
-/// An answer has addresses or one CNAME (RFC 2181 section 10.1). So a service is an alias only if none of its instances has an IP address.
-fn alias_of_service<'c>(instances: impl Iterator<Item = &'c Contribution>) -> Option<&'c [u8]> {
-    let mut alias = None;
-    for instance in instances {
-        if [Rtype::A, Rtype::AAAA].into_iter().any(|rtype| TypeSet::of_type(rtype).is_subset_of(instance.types)) {
-            return None;
-        }
-        alias = alias.or(instance.cname());
-    }
-    alias
+/// Whether one of the instances has an IP address.
+fn has_address<'c>(mut instances: impl Iterator<Item = &'c Contribution>) -> bool {
+    instances.any(|instance| [Rtype::A, Rtype::AAAA].into_iter().any(|rtype| TypeSet::of_type(rtype).is_subset_of(instance.types)))
 }
 
 /// Groups records by type. `types` contains all types that occur, so that this can stop when every set is full.

@@ -1,5 +1,6 @@
 //! DNS records and record sets in wire format, ready to be copied into a response.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::base::iana::{Class, Rtype};
@@ -34,6 +35,22 @@ impl Record {
         }
         data.extend_from_slice(target.wire());
         Record::new(Rtype::SRV, ttl, data)
+    }
+}
+
+pub(super) fn address_record(ttl: u32, address: IpAddr) -> Record {
+    match address {
+        IpAddr::V4(v4) => Record::new(Rtype::A, ttl, v4.octets()),
+        IpAddr::V6(v6) => Record::new(Rtype::AAAA, ttl, v6.octets()),
+    }
+}
+
+/// The address in the data of an A or AAAA record.
+pub(super) fn address_in(rtype: Rtype, data: &[u8]) -> Option<IpAddr> {
+    match rtype {
+        Rtype::A => <[u8; 4]>::try_from(data).ok().map(IpAddr::from),
+        Rtype::AAAA => <[u8; 16]>::try_from(data).ok().map(IpAddr::from),
+        _ => None,
     }
 }
 
@@ -126,12 +143,37 @@ fn wire_size(data: &[u8]) -> usize {
 }
 
 impl RrSet {
+    /// The set of those addresses that have the type `rtype`. `None` if there are none.
+    pub(crate) fn of_addresses(rtype: Rtype, ttl: u32, addresses: &[IpAddr]) -> Option<RrSet> {
+        let records: Vec<Record> = addresses.iter().map(|address| address_record(ttl, *address)).collect();
+        let mut builder = RrSetBuilder::new(rtype);
+        for record in records.iter().filter(|record| record.rtype == rtype) {
+            builder.add(record);
+        }
+        Some(builder.finish()).filter(|set| set.count > 0)
+    }
+
     pub(crate) fn rtype(&self) -> Rtype {
         self.rtype
     }
 
     pub(crate) fn len(&self) -> u16 {
         self.count
+    }
+
+    /// The size of all records in a message, if their name is a compression pointer.
+    pub(crate) fn message_size(&self) -> usize {
+        self.wire.len() + 2 * usize::from(self.count)
+    }
+
+    /// The data of each record.
+    pub(crate) fn data(&self) -> impl Iterator<Item = &[u8]> {
+        records(&self.wire).map(|record| &record[RECORD_HEADER..])
+    }
+
+    /// The addresses in a set of A or AAAA records.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+        self.data().filter_map(|data| address_in(self.rtype, data))
     }
 
     /// All records in wire format, without their names. They start with the record at the index `first`, which must be below [`len`](Self::len).

@@ -6,8 +6,8 @@ use domain::base::iana::Rtype;
 use hivemind_sections::catalog::names::ServiceNames;
 use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, name_of_address};
 
-use super::member_records::{RecordSource, RecordsByName, address_record, outside_name};
-use super::rrset::Record;
+use super::member_records::{RecordSource, RecordsByName, outside_name};
+use super::rrset::{Record, address_record};
 use super::settings::ZoneSettings;
 use crate::dns_name::{DnsName, NameKey};
 
