@@ -19,6 +19,7 @@ use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
 use crate::data::Layout;
+use crate::render::short_hash;
 use crate::upstreams::{Backend, Backends};
 
 /// nginx divides requests in steps of 0.01 %.
@@ -83,6 +84,17 @@ pub(crate) fn groups(instances: &[Backend], backups: &[Backend], layout: &Layout
         groups.push(Group { share, backends: Backends { instances: instances.into(), backups } });
     }
     groups
+}
+
+/// The variable of nginx that has the number of a request's group. `None` without groups.
+///
+/// nginx warns about many variables, above all with long names. So services with equal shares define the same one.
+pub(crate) fn variable(groups: &[Group]) -> Option<String> {
+    if groups.is_empty() {
+        return None;
+    }
+    let shares: String = groups.iter().map(|group| group.share.as_str()).collect();
+    Some(format!("$hm_{:.11}", short_hash(shares.as_bytes())))
 }
 
 fn shares(groups: &[Vec<Backend>]) -> Vec<String> {

@@ -11,7 +11,6 @@ use serde::{Serialize, Serializer};
 
 use crate::config::ConfigSettings;
 use crate::data::{Instance, Layout, NearRoutes, ProxyData};
-use crate::render::short_hash;
 use crate::second_try::{self, Group};
 
 /// How many instances get a request at most. With more, a request that makes an instance crash could stop the service.
@@ -83,8 +82,7 @@ impl Service {
         } else {
             groups = second_try::groups(&instances, &backups, layout);
         }
-        // The name of a service can be too long for nginx's table of variables.
-        let group_variable = if groups.is_empty() { None } else { Some(format!("$hm_{}", short_hash(name.as_bytes()))) };
+        let group_variable = second_try::variable(&groups);
         Service { name, backends: Backends { instances: instances.into(), backups }, options, groups, group_variable, tries }
     }
 }
