@@ -28,7 +28,7 @@ const HOSTS: usize = 4;
 /// Time limit for every wait.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// After this number of responses from other instances in a row, an instance counts as removed.
-const RESPONSES_OF_OTHERS: usize = 40;
+const RESPONSES_OF_OTHERS: usize = 120;
 
 /// A host with its daemon and the port of its service.
 struct Member {

@@ -97,7 +97,10 @@ fn an_invalid_http_route_is_reported_at_its_key() {
     ] {
         assert_errors!(route(&format!("{valid}{key} = {value}")), (4, format!("http[0].{key}").as_str(), FileProblem::InvalidRoute(_)));
     }
-    assert_errors!(route(&format!("{valid}near = \"oslo\"")), (4, "http[0].near", FileProblem::WrongType { .. }));
+    for key in ["near", "keepalive", "sticky", "grpc"] {
+        assert_errors!(route(&format!("{valid}{key} = \"oslo\"")), (4, format!("http[0].{key}").as_str(), FileProblem::WrongType { .. }));
+    }
+    assert_errors!(route(&format!("{valid}grpc = true")), (1, "http[0].certificate", FileProblem::MissingKey { .. }));
     assert_errors!(format!("{}\n{}", route(valid), route(valid)), (6, "http[1].names", FileProblem::DuplicateRoute { .. }));
 }
 

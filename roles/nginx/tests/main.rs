@@ -5,3 +5,4 @@ mod configuration;
 mod incremental_updates;
 mod local_addresses;
 mod sites;
+mod upstreams;

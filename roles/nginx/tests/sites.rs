@@ -37,7 +37,7 @@ fn upstream(state: &ProxyState, name: &str) -> String {
     assert_eq!([problems, state.problems()].concat(), Vec::<String>::new());
     let text = IncrementalRenderer::default().render(&config).unwrap().text;
     let lines = text.lines().skip_while(|line| *line != format!("upstream hivemind_{name} {{")).skip(1).take_while(|line| *line != "}");
-    lines.map(|line| line.replace("    server ", "").replace(":80 weight=1 max_fails=0", "")).collect()
+    lines.filter_map(|line| line.strip_prefix("    server ")).map(|line| line.replace(":80 weight=1 max_fails=0", "")).collect()
 }
 
 #[test]

@@ -70,14 +70,14 @@ fn the_demo_answers_the_examples_of_both_readmes() {
 }
 
 #[test]
-fn the_web_servers_behind_nginx_take_turns_in_a_browser() {
+fn both_web_servers_behind_nginx_answer_in_a_browser() {
     let (command, url) = (examples("README.md", "sh").pop().unwrap(), "http://localhost:8080/");
     assert!(fs::read_to_string(workspace("README.md")).unwrap().contains(url) && examples("docs/guides/nginx.md", "sh").contains(&command));
     let machine = Machine::new();
     let lite = machine.start(&command);
     machine.expect(&format!("curl {url} {url}"), &["Hello from web1", "Hello from web2"]);
     let mut browser = Browser::start(machine.shell(), machine.home.path());
-    // A reload of nginx starts the turns again.
+    // nginx chooses at random, so the servers take turns sooner or later.
     let take_turns =
         |pages: &[String; 3]| pages.iter().all(|page| page.starts_with("Hello")) && pages[0] != pages[1] && pages[1] != pages[2];
     until(|| "each reload shows the other server".to_owned(), || Some([url; 3].map(|url| browser.load(url))).filter(take_turns));

@@ -4,6 +4,7 @@
 mod backend;
 mod certificates;
 mod changes_under_load;
+mod route_options;
 mod rules;
 mod streams;
 

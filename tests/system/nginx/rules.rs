@@ -19,7 +19,7 @@ struct Branch {
     is_tls: bool,
 }
 
-fn programs() -> [PathBuf; 3] {
+pub(crate) fn programs() -> [PathBuf; 3] {
     let installed = |name| Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../target/tools/bin/nginx-{name}"));
     [installed("oldest"), "/usr/sbin/nginx".into(), installed("newest")]
 }
