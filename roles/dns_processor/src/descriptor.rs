@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use hivemind_types::role::{
-    Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor, RoleSettings, Setting, SettingError,
-    SettingValue,
+    Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor, RoleHandle, RoleSettings, Setting,
+    SettingError, SettingValue,
 };
 
 use crate::last_valid_store::LastValidStore;
@@ -32,7 +32,7 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "publishers",
             [""; 0],
-            "Limits which hosts can publish additional DNS records. Each entry has a DNS name and the hosts that may publish there and below: [\"example.org web1 mail1\"]. Other names are open to all hosts.",
+            "Limits which hosts can publish additional DNS records. Each entry has a DNS name and the hosts that may publish there and below: [\"example.org web* mail1\"]. Other names are open to all hosts.",
         ),
         Setting::new(
             "reflection_limit",
@@ -69,11 +69,13 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let reflection_limit = u32::try_from(reflection_limit).unwrap_or(u32::MAX);
     let last_valid = Arc::default();
     let role = DnsProcessor::new(zones.clone()).with_last_valid(Arc::clone(&last_valid));
-    Ok((role, DnsServer { listen, zones, reflection_limit, last_valid, running: None }).into())
+    let handle: RoleHandle = role.publishers.clone();
+    Ok((role, DnsServer { handle, listen, zones, reflection_limit, last_valid, running: None }).into())
 }
 
 /// Runs the DNS server of a node.
 struct DnsServer {
+    handle: RoleHandle,
     listen: Vec<SocketAddr>,
     zones: ZoneSettings,
     /// In bytes per second.
@@ -113,6 +115,10 @@ impl Apply<Zone> for DnsServer {
         if let Some((server, _)) = self.running.take() {
             server.stop().await;
         }
+    }
+
+    fn handle(&self) -> Option<RoleHandle> {
+        Some(Arc::clone(&self.handle))
     }
 
     fn metrics(&self) -> MetricsReader {

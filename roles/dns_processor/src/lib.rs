@@ -6,6 +6,7 @@ mod descriptor;
 pub mod dns_name;
 #[cfg(feature = "io")]
 pub mod last_valid_store;
+mod reloaded_publishers;
 pub mod role;
 #[cfg(feature = "io")]
 pub mod server;
@@ -13,3 +14,9 @@ pub mod zone;
 
 #[cfg(feature = "io")]
 pub use descriptor::{ROLE, listen_addresses};
+
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::reloaded_publishers::ReloadedPublishers;
+}

@@ -13,6 +13,7 @@ use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::host_selector::DNS_ZONE_LABEL;
 use imbl::OrdSet;
 
+use crate::reloaded_publishers::ReloadedPublishers;
 use crate::zone::{HostContext, LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
 
 /// The name of the role.
@@ -27,12 +28,13 @@ pub struct DnsProcessor {
     initial_zone: Zone,
     /// The last valid sections from before a restart, if there are any.
     last_valid: Arc<OnceLock<Vec<LastValidSections>>>,
+    pub(crate) publishers: Arc<ReloadedPublishers>,
 }
 
 impl DnsProcessor {
     /// Creates the role. All DNS servers of a cluster should have the same zones.
     pub fn new(settings: ZoneSettings) -> Self {
-        DnsProcessor { initial_zone: Zone::new(settings), last_valid: Arc::default() }
+        DnsProcessor { initial_zone: Zone::new(settings), last_valid: Arc::default(), publishers: Arc::default() }
     }
 
     /// Starts with the [last valid sections](crate::zone::LastValidSections) from before a restart. They are set before the node starts.
@@ -73,6 +75,9 @@ impl Role for DnsProcessor {
     }
 
     fn update(&self, view: &View, changed: &ViewChanges, last: &Zone) -> Zone {
+        if let Some(empty) = self.publishers.new_zone(last) {
+            return self.update(view, &ViewChanges::everything(), &empty);
+        }
         let mut edit = last.edit();
         let lists_voters = last.settings().consul_zones().next().is_some();
         let voters: OrdSet<NodeId> = view.cluster_state.voters().filter(|_| lists_voters).collect();

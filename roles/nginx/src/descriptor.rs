@@ -55,7 +55,7 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "publishers",
             [""; 0],
-            "Limits which hosts can publish routes. Each entry has a DNS name and the hosts that may publish there and below: [\"example.org web1 mail1\"]. Other names are open to all hosts.",
+            "Limits which hosts can publish routes. Each entry has a DNS name and the hosts that may publish there and below: [\"example.org web* mail1\"]. Other names are open to all hosts.",
         ),
         Setting::new(
             "resolver",

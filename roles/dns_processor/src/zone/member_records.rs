@@ -155,7 +155,7 @@ pub(crate) fn dns_section_records(settings: &ZoneSettings, host: &NodeName, sect
         let Some((_, apex)) = settings.zone_of(key.as_slice()) else {
             return Err(RejectReason::OutsideZones { name });
         };
-        if !settings.can_publish(host, key.as_slice()) {
+        if !settings.can_publish(host, &record.name) {
             return Err(RejectReason::NotAllowed { name });
         }
         let record = dns_record_data(record)?;

@@ -1,7 +1,5 @@
 //! Settings of the DNS server: its zones and the TTLs of its records.
 
-use std::collections::BTreeSet;
-
 use hivemind_sections::{PublisherRuleError, PublisherRules};
 use hivemind_types::ids::NodeName;
 use thiserror::Error;
@@ -55,8 +53,8 @@ pub struct ZoneSettings {
     cluster: DnsName,
     /// Longest names first, so that the first match is the closest zone.
     zones: Vec<(DnsName, NameKey)>,
-    /// The only hosts that may publish records at these names and below. Longest names first, so that the first match is the closest.
-    publishers: Vec<(NameKey, BTreeSet<NodeName>)>,
+    /// Which hosts may publish where. The first rules that cover a name decide.
+    pub(crate) publishers: Vec<PublisherRules>,
 }
 
 impl ZoneSettings {
@@ -86,22 +84,21 @@ impl ZoneSettings {
     }
 
     /// Limits which hosts can publish records in their `dns` sections. Each entry has a DNS name and the hosts that may publish there and
-    /// below: `example.org web1 mail1`. For a name within several entries, the closest one applies. Without entries, all hosts can publish in all zones.
+    /// below: `example.org web* mail1`. For a name within several entries, the closest one applies. Without entries, all hosts can publish in all zones.
     ///
     /// # Errors
     /// An entry is not a DNS name followed by host names.
     pub fn with_publishers<S: AsRef<str>>(mut self, entries: &[S]) -> Result<Self, SettingsError> {
-        for (name, hosts) in PublisherRules::parse(entries)?.iter() {
-            let name = DnsName::parse(name).map_err(|error| SettingsError::InvalidName { zone: name.to_owned(), error })?;
-            self.publishers.push((name.key(), hosts.clone()));
+        let rules = PublisherRules::parse(entries)?;
+        if !rules.is_empty() {
+            self.publishers.push(rules);
         }
         Ok(self)
     }
 
-    /// Whether a host may publish records at this name.
-    pub(crate) fn can_publish(&self, host: &NodeName, key: &[u8]) -> bool {
-        let closest = self.publishers.iter().find(|(name, _)| key.starts_with(name.as_slice()));
-        closest.is_none_or(|(_, hosts)| hosts.contains(host))
+    /// Whether a host may publish records at this absolute name.
+    pub(crate) fn can_publish(&self, host: &NodeName, name: &str) -> bool {
+        self.publishers.iter().find(|rules| rules.covers(name)).is_none_or(|rules| rules.allows(host, name))
     }
 
     /// The zone of the cluster, which contains the names of nodes and services.

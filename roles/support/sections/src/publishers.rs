@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use hivemind_types::ids::NodeName;
+use hivemind_types::wire::host_selector::HostSelector;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -10,24 +11,63 @@ use crate::dns_names;
 
 /// Which hosts may publish at certain names and below. All hosts may publish other names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PublisherRules(Vec<(String, BTreeSet<NodeName>)>);
+pub struct PublisherRules(Vec<Rule>);
+
+/// The name of a rule, and its hosts and patterns, as version 0.1.2 has encoded them.
+type EncodedRule = (String, Vec<String>);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedRule", into = "EncodedRule")]
+struct Rule {
+    zone: String,
+    hosts: BTreeSet<NodeName>,
+    patterns: HostSelector,
+}
+
+impl Rule {
+    fn allows(&self, host: &NodeName) -> bool {
+        // A selector without names allows all.
+        self.hosts.contains(host) || (!self.patterns.names.is_empty() && self.patterns.allows_name(host.as_str()))
+    }
+}
+
+impl From<EncodedRule> for Rule {
+    fn from((zone, words): EncodedRule) -> Self {
+        let mut rule = Rule { zone, hosts: BTreeSet::new(), patterns: HostSelector::default() };
+        for word in words {
+            if let Ok(host) = NodeName::new(&word) {
+                rule.hosts.insert(host);
+            } else {
+                rule.patterns.names.push(word);
+            }
+        }
+        rule
+    }
+}
+
+impl From<Rule> for EncodedRule {
+    fn from(rule: Rule) -> Self {
+        (rule.zone, rule.hosts.iter().map(ToString::to_string).chain(rule.patterns.names).collect())
+    }
+}
 
 /// A rule is not a DNS name followed by host names.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("invalid entry {entry:?}; write a DNS name and the hosts that may publish there: \"example.org web1 mail1\"")]
+#[error("invalid entry {entry:?}; write a DNS name and the hosts that may publish there and below: \"example.org web* mail1\"")]
 pub struct PublisherRuleError {
     /// The rule, as configured.
     pub entry: String,
 }
 
 impl PublisherRules {
-    /// Parses rules of the form `example.org web1 mail1`. For a name within several rules, the closest one applies.
+    /// Parses rules of the form `example.org web* mail1`. In a host, `*` stands for any text, and `?` for one character.
+    /// For a name within several rules, the closest one applies.
     ///
     /// # Errors
     /// The first invalid rule.
     pub fn parse<S: AsRef<str>>(entries: &[S]) -> Result<Self, PublisherRuleError> {
         let mut rules = entries.iter().map(|entry| parse_rule(entry.as_ref())).collect::<Result<Vec<_>, _>>()?;
-        rules.sort_by_key(|(name, _)| std::cmp::Reverse(name.len()));
+        rules.sort_by_key(|rule| std::cmp::Reverse(rule.zone.len()));
         Ok(PublisherRules(rules))
     }
 
@@ -36,9 +76,9 @@ impl PublisherRules {
         self.0.is_empty()
     }
 
-    /// The rules: absolute names, and the hosts that may publish there and below. The longest names are first.
+    /// The rules: absolute names, and the hosts that may publish there and below, without patterns. The longest names are first.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &BTreeSet<NodeName>)> {
-        self.0.iter().map(|(name, hosts)| (name.as_str(), hosts))
+        self.0.iter().map(|rule| (rule.zone.as_str(), &rule.hosts))
     }
 
     /// Whether a rule is about this absolute name.
@@ -48,21 +88,25 @@ impl PublisherRules {
 
     /// Whether a host may publish at this absolute name and everywhere below it.
     pub fn allows_below(&self, host: &NodeName, name: &str) -> bool {
-        self.allows(host, name) && self.iter().all(|(zone, hosts)| !dns_names::is_in_zone(zone, name) || hosts.contains(host))
+        self.allows(host, name) && self.0.iter().all(|rule| !dns_names::is_in_zone(&rule.zone, name) || rule.allows(host))
     }
 
     /// Whether a host may publish at this absolute name.
     pub fn allows(&self, host: &NodeName, name: &str) -> bool {
-        self.iter().find(|(zone, _)| dns_names::is_in_zone(name, zone)).is_none_or(|(_, hosts)| hosts.contains(host))
+        self.0.iter().find(|rule| dns_names::is_in_zone(name, &rule.zone)).is_none_or(|rule| rule.allows(host))
     }
 }
 
-fn parse_rule(entry: &str) -> Result<(String, BTreeSet<NodeName>), PublisherRuleError> {
+fn parse_rule(entry: &str) -> Result<Rule, PublisherRuleError> {
     let invalid = || PublisherRuleError { entry: entry.to_owned() };
     let mut words = entry.split_ascii_whitespace();
     let name = words.next().and_then(|name| dns_names::parse_absolute(name).ok()).ok_or_else(invalid)?;
-    let hosts: BTreeSet<NodeName> = words.map(|host| NodeName::new(host).map_err(|_| invalid())).collect::<Result<_, _>>()?;
-    if hosts.is_empty() { Err(invalid()) } else { Ok((name, hosts)) }
+    let hosts: Vec<String> = words.map(str::to_owned).collect();
+    let is_valid = |host: &String| NodeName::new(&host.replace(['*', '?'], "a")).is_ok();
+    if hosts.is_empty() || !hosts.iter().all(is_valid) {
+        return Err(invalid());
+    }
+    Ok(Rule::from((name, hosts)))
 }
 
 #[cfg(test)]
@@ -82,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_rule_without_hosts_or_with_an_invalid_name_is_refused() {
-        for entry in ["", "example.org", "a..b web1", "example.org we/b"] {
+        for entry in ["", "example.org", "a..b web1", "example.org we/b", "example.org web[12]*"] {
             assert_eq!(PublisherRules::parse(&[entry]), Err(PublisherRuleError { entry: entry.to_owned() }));
         }
     }
