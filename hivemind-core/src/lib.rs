@@ -55,5 +55,6 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::replica_panics::assert_no_replica_panicked;
 }

@@ -251,6 +251,7 @@ impl Machine {
             MachineInput::StoreFailed { write_id: _, error } => self.halt(HaltReason::Storage(error)),
             MachineInput::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
             MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
+            MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
             MachineInput::Publish { request, sections } => {

@@ -44,3 +44,12 @@ pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
 pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;
 pub use state_machine::{Replicated, StateMachine, StateMachineError};
+
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+#[doc(hidden)]
+pub mod internal {
+    /// Lets the roles of a node compute their desired states again, after a change of their settings.
+    pub async fn update_roles(node: &crate::NodeHandle) {
+        node.send_input(hivemind_core::machine::MachineInput::RoleSettingsChanged).await;
+    }
+}

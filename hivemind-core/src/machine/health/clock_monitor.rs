@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::ids::NodeId;
+use crate::machine::Machine;
 use crate::time::{Now, Time, Timestamp};
 
 /// Clocks agree if they differ by at most this much, in milliseconds.
 pub(crate) const TOLERANCE_MS: u64 = 60_000;
+/// The error of a reading, in milliseconds. A frame has whole seconds, and takes time to arrive.
+const READING_ERROR_MS: u64 = 1500;
 /// The maximum number of members whose clocks count.
 const MAX_PEERS: usize = 16;
 /// The time in a frame counts for this long.
@@ -35,6 +38,23 @@ pub(crate) struct ClockMonitor {
     readings: BTreeMap<NodeId, Reading>,
     /// The median of these clocks. Of two in the middle, the later one.
     median: Option<Reading>,
+}
+
+/// The time of most members, even if the clock of this node is wrong. `None` while the node hears too few of them.
+pub fn common_time(machine: &Machine, now: Now) -> Option<Timestamp> {
+    let members = machine.view()?.cluster_state.member_ids().len();
+    let agrees = |clock: Timestamp| clock.0.abs_diff(now.wall.0) <= READING_ERROR_MS;
+    let mut clocks: Vec<Timestamp> = machine.clocks.clocks(now.time).collect();
+    match clocks[..] {
+        [] if members > 1 => return None,
+        // Only a third clock shows which of two is wrong.
+        [other] if members > 2 && !agrees(other) => return None,
+        _ => {}
+    }
+    clocks.push(now.wall);
+    clocks.sort_unstable();
+    let median = clocks[clocks.len() / 2];
+    Some(if agrees(median) { now.wall } else { median })
 }
 
 impl ClockMonitor {

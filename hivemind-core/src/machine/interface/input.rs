@@ -109,6 +109,8 @@ pub enum MachineInput {
         /// The new value for each host. `None`: nothing is registered any more.
         hosts: Vec<(NodeId, Option<Bytes>)>,
     },
+    /// A role has other settings, so all roles compute their desired states again.
+    RoleSettingsChanged,
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
     Publish {
         /// Identifies the [`Reply`](crate::machine::Reply).

@@ -9,6 +9,7 @@ mod outputs;
 mod peer_priority;
 mod report_log;
 mod requests;
+mod route_ages;
 mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,6 +43,7 @@ use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
 use log_reopener::LogReopener;
 use report_log::ReportLog;
 use requests::{AcceptedRequest, PendingRequests};
+use route_ages::RouteAges;
 use workers::WorkerThreads;
 
 /// The maximum number of inputs that the state machine gets before the driver performs their effects.
@@ -185,6 +187,7 @@ impl Driver {
             inputs,
             outputs,
             pending,
+            route_ages: RouteAges::default(),
             replies: 0,
             alarm: Alarm::default(),
             batch,
@@ -210,6 +213,7 @@ struct DriverTask {
     inputs: DriverInputs,
     outputs: DriverOutputs,
     pending: PendingRequests,
+    route_ages: RouteAges,
     /// The number of replies since a request last woke the driver.
     replies: usize,
     alarm: Alarm,
@@ -355,9 +359,17 @@ impl DriverTask {
         }
         let mut now = self.clock.now();
         self.machine.handle_input(MachineInput::TasksFinished, now);
-        for request in self.batch.drain(..) {
+        if let Some(section) = self.route_ages.completed_section(&self.machine, now) {
+            let (response, _unread) = oneshot::channel();
+            // First, so that it replaces no newer routes.
+            self.batch.insert(0, self.pending.accept(Request::Publish { sections: vec![section], response }));
+        }
+        for mut request in self.batch.drain(..) {
             if !request.is_only_queued() {
                 now = self.clock.now();
+            }
+            if let AcceptedRequest::Input(MachineInput::Publish { sections, .. }) = &mut request {
+                self.route_ages.add_history(sections, &self.machine, now);
             }
             match request {
                 AcceptedRequest::Input(input) => drop(self.machine.handle_input(input, now)),

@@ -19,9 +19,12 @@ mod encoding;
 mod http_routes;
 mod instances;
 pub mod limits;
+mod proxy_handle;
 mod publishers;
+mod readable_routes;
 mod record_text;
 mod released;
+mod route_history;
 mod service_registry;
 mod shown_url;
 pub mod spelling;
@@ -50,6 +53,14 @@ pub use released::{
 pub use service_registry::{ResponseFuture, ServiceRegistry};
 pub use shown_url::ShownUrl;
 pub use url::Url;
+
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::proxy_handle::{ProxyHandle, RouteVerdict, is_server_name_of};
+    pub use crate::readable_routes::readable_routes;
+    pub use crate::route_history::{FormerRoute, Moment, NameHistory, RouteHistory};
+}
 
 /// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
 /// records in them, and DNS servers always answer for them.

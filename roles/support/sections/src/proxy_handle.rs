@@ -1,0 +1,39 @@
+//! What the daemon and its HTTP API can do with a running proxy.
+
+use hivemind_types::ids::NodeName;
+use serde::{Deserialize, Serialize};
+
+use crate::PublisherRules;
+
+/// A running proxy. Its role offers a `Box<dyn ProxyHandle>`.
+pub trait ProxyHandle: Send + Sync {
+    /// Replaces the setting `publishers`.
+    fn set_publishers(&self, rules: PublisherRules);
+
+    /// What the proxy does with each route whose server name includes `name`. `None` before it has installed a configuration.
+    fn routes_of(&self, name: &str) -> Option<Vec<RouteVerdict>>;
+}
+
+/// What a proxy does with the route of one host at one server name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteVerdict {
+    /// The host that publishes the route.
+    pub host: NodeName,
+    /// The server name.
+    pub server_name: String,
+    /// The path, as it is written.
+    pub path: String,
+    /// The name of the service.
+    pub service: String,
+    /// Why the service gets no requests by this route. `None` if it gets them.
+    pub left_out: Option<String>,
+}
+
+/// Whether the server name of a route, such as `*.example.org`, includes a name.
+pub fn is_server_name_of(server_name: &str, name: &str) -> bool {
+    let name = name.trim_end_matches('.');
+    match server_name.strip_prefix('*') {
+        Some(domain) => name.len() > domain.len() && name.ends_with(domain),
+        None => name == server_name,
+    }
+}
