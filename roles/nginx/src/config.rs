@@ -2,20 +2,20 @@
 //!
 //! Equal input gives an equal configuration.
 
-use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use hivemind_sections::{HttpRoute, PublisherRules, RouteOptions};
+use hivemind_sections::PublisherRules;
 use hivemind_template::LazyList;
-use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
-use crate::data::{HostRoutes, LocalInstance, NearRoutes, ProxyData};
+use crate::data::{LocalInstance, NearRoutes, ProxyData};
 use crate::options::{Build, ClientSettings, TemplateOptions};
-use crate::upstreams::{Service, Target, Upstreams};
+use crate::ownership::winning_claims;
+use crate::route_faults::Findings;
+use crate::servers::{Server, servers};
+use crate::upstreams::{Service, Upstreams};
 
 /// The settings of the machine that decide about the content of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,60 +112,6 @@ pub struct ProxyConfig {
     pub(crate) options: TemplateOptions,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct Server {
-    pub(crate) name: String,
-    certificate: Option<Certificate>,
-    /// The certificate of the wildcard that includes this name, if the name has none of its own. HTTPS requests for the name are refused with
-    /// it. Otherwise, they would reach the service of the wildcard. If a name's certificate is not usable, any other one is used.
-    wildcard_certificate: Option<Certificate>,
-    locations: Vec<Location>,
-    folders: Vec<Folder>,
-}
-
-/// The path of a route without its final slash, if no route has exactly that path.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct Folder {
-    path: String,
-    /// The path with the slash, as it is written in a URL.
-    url: String,
-    /// The route with the longest path that matches.
-    location: Option<Location>,
-}
-
-impl Server {
-    fn find_folder_routes(&mut self) {
-        let locations = &self.locations;
-        self.folders.retain(|folder| locations.iter().all(|location| location.path != folder.path));
-        for folder in &mut self.folders {
-            let matching = locations.iter().filter(|location| folder.path.starts_with(&location.path));
-            folder.location = matching.max_by_key(|location| location.path.len()).cloned();
-        }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct Location {
-    /// The host that published the route.
-    host: NodeName,
-    path: String,
-    /// Whether only HTTPS is allowed.
-    tls: bool,
-    #[serde(flatten)]
-    target: Target,
-    headers: BTreeMap<String, String>,
-}
-
-/// A route, with the host that published it.
-struct Claim<'a> {
-    host: &'a HostRoutes,
-    route: &'a HttpRoute,
-    /// Whether any host that publishes this route gives it `near = true`.
-    is_near: bool,
-    /// The options that any of these hosts gives it.
-    options: RouteOptions,
-}
-
 impl ProxyConfig {
     /// The addresses for HTTP.
     pub(crate) fn listen(&self) -> &[SocketAddr] {
@@ -204,80 +150,28 @@ impl ProxyConfig {
         exclusions: &Exclusions,
         webroot: &Path,
     ) -> (Self, Vec<String>) {
-        let mut problems = Vec::new();
-        let claims = winning_claims(data, near, settings, &mut problems);
+        let (config, findings) = Self::with_findings(data, near, settings, exclusions, webroot);
+        (config, findings.problems)
+    }
+
+    /// Like [`with_near_routes`](Self::with_near_routes), and says which routes get no requests.
+    pub(crate) fn with_findings(
+        data: &ProxyData,
+        near: &NearRoutes,
+        settings: &ConfigSettings,
+        exclusions: &Exclusions,
+        webroot: &Path,
+    ) -> (Self, Findings) {
+        let mut findings = Findings::default();
+        let claims = winning_claims(data, near, &settings.publishers, exclusions, &mut findings);
         for LocalInstance { host, service, address } in &data.local_instances {
-            problems.push(format!(
+            findings.problems.push(format!(
                 "the instance of `{service}` on host {host} gets no requests: at its address {address}, this proxy reaches only itself; \
                  correct `addresses` in the host file of {host}"
             ));
         }
         let mut upstreams = Upstreams::new(data, near, settings);
-        let mut missing = BTreeSet::new();
-        let mut servers: BTreeMap<&str, Server> = BTreeMap::new();
-        let (mut excluded_names, mut lacking_certificate) = (BTreeSet::new(), BTreeSet::new());
-        for ((name, path), Claim { host, route, is_near, options }) in &claims {
-            let name = *name;
-            if let Some(reason) = exclusions.refused.reason_without(name) {
-                if excluded_names.insert(name) {
-                    problems.push(format!("the server name `{name}` of host {} is left out: {reason}", host.host));
-                }
-                continue;
-            }
-            let server = servers.entry(name).or_insert_with(|| Server {
-                name: name.to_owned(),
-                certificate: None,
-                wildcard_certificate: None,
-                locations: Vec::new(),
-                folders: Vec::new(),
-            });
-            let (certificate, mut unusable) = match route.certificate.as_ref().and_then(|name| exclusions.certificates.get_key_value(name))
-            {
-                Some((_, Ok(certificate))) => (Some(certificate), None),
-                Some((name, Err(reason))) => (None, Some(format!("the certificate `{name}` is not usable: {reason}"))),
-                None => (None, None),
-            };
-            lacking_certificate.extend(unusable.as_ref().map(|_| name));
-            if !exclusions.refused.paths.is_empty()
-                && let Some(reason) = exclusions.refused.paths.get(&(name.to_owned(), path.to_string()))
-            {
-                unusable = Some(format!("nginx refuses the route: {reason}"));
-            }
-            if server.certificate.is_none() {
-                server.certificate = certificate.cloned();
-            } else if certificate.is_some() && certificate != server.certificate.as_ref() {
-                problems.push(format!(
-                    "the routes of `{name}` name different certificates; the one of `{path}` from host {} is not used; give all routes of \
-                     a server name the same certificate",
-                    host.host
-                ));
-            }
-            let target = match &unusable {
-                Some(_) => Target::none(&route.service),
-                None => upstreams.target(&route.service, *is_near, *options),
-            };
-            if target.is_none() && unusable.is_none() && missing.insert(route.service.as_str()) {
-                let service = &route.service;
-                unusable = Some(format!(
-                    "the service `{service}` has no usable instance: none exists, or all are drained or failing; see `hivemind services`"
-                ));
-            }
-            problems
-                .extend(unusable.map(|reason| format!("clients get the status 503 for `{name}{path}` of host {}: {reason}", host.host)));
-            if let Some(folder) = path.strip_suffix('/').filter(|folder| !folder.is_empty()) {
-                server.folders.push(Folder { path: folder.to_owned(), url: route.path.clone(), location: None });
-            }
-            server.locations.push(Location {
-                host: host.host.clone(),
-                path: path.to_string(),
-                tls: certificate.is_some(),
-                target,
-                // The values are written in quotes.
-                headers: route.headers.iter().map(|(name, value)| (name.clone(), value.replace('"', "\\\""))).collect(),
-            });
-        }
-        servers.values_mut().for_each(Server::find_folder_routes);
-        set_wildcard_certificates(&mut servers, &lacking_certificate);
+        let servers = servers(&claims, exclusions, &mut upstreams, &mut findings);
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let config = ProxyConfig {
             listen: settings.listen.clone(),
@@ -298,112 +192,6 @@ impl ProxyConfig {
             has_server_names_hash: exclusions.server_names_hash,
             options: TemplateOptions::new(&ClientSettings::default(), Build::default()),
         };
-        (config, problems)
+        (config, findings)
     }
-}
-
-impl RefusedRoutes {
-    /// Why a server name is left out, if it is.
-    fn reason_without(&self, name: &str) -> Option<&str> {
-        let is_taken = self.taken_names.contains(name);
-        is_taken.then_some("another site of this nginx has it; remove one of the two").or_else(|| self.names.get(name).map(String::as_str))
-    }
-}
-
-/// Finds the servers without a certificate whose HTTPS requests would reach a wildcard. Those in `lacking` borrow any certificate.
-fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>, lacking: &BTreeSet<&str>) {
-    let wildcards: HashMap<String, Certificate> =
-        servers.iter().filter_map(|(name, server)| Some((name.strip_prefix("*.")?.to_owned(), server.certificate.clone()?))).collect();
-    if wildcards.is_empty() && lacking.is_empty() {
-        return;
-    }
-    let any = servers.values().find_map(|server| server.certificate.clone());
-    for (name, server) in servers.iter_mut().filter(|(_, server)| server.certificate.is_none()) {
-        let (borrowed, name) = (any.as_ref().filter(|_| lacking.contains(name)), name.trim_start_matches("*."));
-        let mut parents = name.match_indices('.').map(|(dot, _)| &name[dot + 1..]);
-        server.wildcard_certificate = parents.find_map(|parent| wildcards.get(parent)).or(borrowed).cloned();
-    }
-}
-
-/// The route for each server name and path. If several hosts claim one, the operator's rules decide, then the age of the member.
-fn winning_claims<'a>(
-    data: &'a ProxyData,
-    near: &NearRoutes,
-    settings: &ConfigSettings,
-    problems: &mut Vec<String>,
-) -> BTreeMap<(&'a str, Cow<'a, str>), Claim<'a>> {
-    // Most of thousands of hosts publish the same routes as others, so this looks up a route once, and sorts only the winning ones.
-    let mut claims: HashMap<(&str, Cow<'_, str>), Claim<'_>> = HashMap::new();
-    // The oldest member that publishes a server name decides about all its paths, unless a rule of the operator is about the name.
-    let mut owners: HashMap<&str, &NodeName> = HashMap::new();
-    // Without rules, a host that shares its routes with an earlier one adds nothing, unless they caused a problem.
-    let mut accepted = HashSet::new();
-    for host in &data.hosts {
-        if let Some(error) = &host.error {
-            problems.push(format!("the HTTP routes of host {} are not valid, so its last valid ones are used: {error}", host.host));
-        }
-        let near_positions = near.positions.get(&host.host);
-        let host_options = near.options.get(&host.host);
-        let section = (Arc::as_ptr(&host.section), near_positions, host_options);
-        if accepted.contains(&section) {
-            continue;
-        }
-        let known_problems = problems.len();
-        for (position, route) in host.section.routes.iter().enumerate() {
-            let is_near = near_positions.is_some_and(|positions| positions.contains(&position));
-            let options = host_options.and_then(|options| options.get(&position)).copied().unwrap_or_default();
-            let shown = |name: &str| format!("`{name}{}` of host {}", route.path, host.host);
-            // All sections were checked.
-            let Some(path) = route.decoded_path() else { continue };
-            for name in &route.names {
-                let absolute = || format!("{}.", name.trim_start_matches("*."));
-                let is_allowed = match name.strip_prefix("*.") {
-                    _ if settings.publishers.is_empty() => true,
-                    Some(_) => settings.publishers.allows_below(&host.host, &absolute()),
-                    None => settings.publishers.allows(&host.host, &absolute()),
-                };
-                let other_owner = || {
-                    let owner = owners.get(name.as_str()).copied();
-                    owner.filter(|owner| **owner != host.host && !settings.publishers.covers(&absolute()))
-                };
-                if !is_allowed {
-                    problems.push(format!(
-                        "the route {} is left out: the host may not publish this name; add it to `roles.nginx.publishers`",
-                        shown(name)
-                    ));
-                } else if let Some(Claim { host: winner, route: first, is_near: is_any_near, options: all_options }) =
-                    claims.get_mut(&(name.as_str(), path.clone()))
-                {
-                    // All hosts of a service can publish its route, so that it does not depend on one of them.
-                    if (&first.service, &first.certificate, &first.headers) == (&route.service, &route.certificate, &route.headers)
-                        && all_options.grpc == options.grpc
-                    {
-                        *is_any_near |= is_near;
-                        all_options.include(options);
-                        continue;
-                    }
-                    problems.push(format!(
-                        "the hosts {} and {} have different routes for `{name}{}`; that of {}, the older member, is used; remove one of the \
-                         two, or choose with `roles.nginx.publishers`",
-                        winner.host, host.host, route.path, winner.host
-                    ));
-                } else if let Some(owner) = other_owner() {
-                    problems.push(format!(
-                        "the route {} is left out: the server name belongs to {owner}, the older member; to let both publish it, add \
-                         \"{} {owner} {}\" to `roles.nginx.publishers`",
-                        shown(name),
-                        name.trim_start_matches("*."),
-                        host.host
-                    ));
-                } else {
-                    owners.entry(name).or_insert(&host.host);
-                    claims.insert((name, path.clone()), Claim { host, route, is_near, options });
-                }
-            }
-        }
-        if settings.publishers.is_empty() && problems.len() == known_problems {
-            accepted.insert(section);
-        }
-    }
-    claims.into_iter().collect()
 }

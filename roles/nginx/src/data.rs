@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use hivemind_sections::internal::RouteHistory;
 use hivemind_sections::{HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection};
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
@@ -35,6 +36,12 @@ pub struct NearRoutes {
     pub options: BTreeMap<NodeName, BTreeMap<usize, RouteOptions>>,
     #[serde(default)]
     pub(crate) layout: Layout,
+    /// Since when each host has published its routes.
+    #[serde(default)]
+    pub(crate) histories: BTreeMap<NodeName, Arc<RouteHistory>>,
+    /// The hosts with an invalid section and no earlier one. Their routes only keep requests away from other services.
+    #[serde(default)]
+    pub(crate) placeholders: BTreeSet<NodeName>,
 }
 
 /// What the addresses of the served instances do not say about their hosts.
@@ -69,7 +76,7 @@ impl Layout {
 pub struct HostRoutes {
     /// The name of the host.
     pub host: NodeName,
-    /// The position of its join in the event log. If two hosts claim one route, the lower position wins.
+    /// The position of its join in the event log. None of its routes counts as older.
     pub joined: u64,
     /// The routes, as published. Hosts with equal routes usually share them.
     pub section: Arc<HttpSection>,

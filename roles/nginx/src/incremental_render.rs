@@ -8,8 +8,9 @@ use std::ops::Range;
 
 use hivemind_template::{LazyList, Template};
 
-use crate::config::{ProxyConfig, Server};
+use crate::config::ProxyConfig;
 use crate::render::{ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, render, with_generation};
+use crate::servers::Server;
 use crate::upstreams::Service;
 
 /// Separates the parts of a rendered text. No valid route contains it.

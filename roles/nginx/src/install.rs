@@ -22,6 +22,7 @@ use crate::main_file::MainFile;
 use crate::options::{ClientSettings, TemplateOptions};
 use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
+use crate::route_faults::RouteFaults;
 use crate::{ignored_options, old_workers};
 
 /// How long nginx may take to start a worker with the new configuration.
@@ -109,7 +110,7 @@ pub struct Installed {
 #[derive(Debug)]
 pub struct Installer {
     files: InstallFiles,
-    content: ConfigSettings,
+    pub(crate) content: ConfigSettings,
     clients: ClientSettings,
     /// Known after the first successful check.
     nginx: Option<Program>,
@@ -117,6 +118,8 @@ pub struct Installer {
     refused: RefusedRoutes,
     /// When the first certificate of the last configuration expires, in seconds since 1970.
     pub(crate) first_expiry: Option<u64>,
+    /// The routes of the last configuration that get no requests.
+    pub(crate) faults: RouteFaults,
     hosts: Vec<Arc<HostRoutes>>,
     /// Belongs to the data of the current installation.
     near: NearRoutes,
@@ -138,6 +141,7 @@ impl Installer {
             nginx: None,
             refused: RefusedRoutes::default(),
             first_expiry: None,
+            faults: RouteFaults::default(),
             hosts: Vec::new(),
             near: NearRoutes::default(),
             certificates,
@@ -252,9 +256,10 @@ impl Installer {
         }
         self.first_expiry = expiries.into_iter().min();
         let exclusions = Exclusions { refused: self.refused.clone(), certificates, server_names_hash: self.has_server_names_hash };
-        let (mut config, others) = ProxyConfig::with_near_routes(data, &self.near, &self.content, &exclusions, &self.files.webroot);
+        let (mut config, findings) = ProxyConfig::with_findings(data, &self.near, &self.content, &exclusions, &self.files.webroot);
         config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());
-        problems.extend(others);
+        problems.extend(findings.problems);
+        self.faults = findings.faults;
         let text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
         let own_text = if self.files.template.is_some() { Some(text.text.as_str()) } else { None };
         problems.extend(ignored_options::problems(&config, own_text));

@@ -16,6 +16,8 @@ mod data;
 #[cfg(feature = "io")]
 mod descriptor;
 #[cfg(feature = "io")]
+mod handle;
+#[cfg(feature = "io")]
 mod ignored_options;
 mod incremental_render;
 #[cfg(feature = "io")]
@@ -25,6 +27,7 @@ mod main_file;
 #[cfg(feature = "io")]
 mod old_workers;
 mod options;
+mod ownership;
 #[cfg(feature = "io")]
 mod private_nginx;
 #[cfg(feature = "io")]
@@ -33,7 +36,9 @@ mod program;
 mod proxy;
 mod render;
 mod role;
+mod route_faults;
 mod second_try;
+mod servers;
 #[cfg(feature = "io")]
 mod service;
 mod upstreams;

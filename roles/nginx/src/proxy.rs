@@ -4,19 +4,23 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hivemind_sections::PublisherRules;
+use hivemind_sections::internal::ProxyHandle;
 use hivemind_supervisor::{Backoff, ProblemSources};
-use hivemind_types::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext};
+use hivemind_types::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until};
 
 use crate::config::ConfigSettings;
 use crate::data::{NearRoutes, ProxyData};
+use crate::handle::{Handle, InstalledRoutes};
 use crate::install::{InstallError, Installed, Installer};
 use crate::options::ClientSettings;
 use crate::program::ProgramError;
 use crate::render::RenderError;
 use crate::role::ProxyState;
+use crate::route_faults::RouteFaults;
 use crate::service::{ServiceClient, check_service};
 
 /// A removed instance waits at most this long, whatever the settings say: it may fail requests.
@@ -57,6 +61,7 @@ pub struct Proxy {
     counters: Arc<Mutex<Counters>>,
     /// Gets the [problems](ProxyState::problems) of each state.
     state_problems: ProblemReporter,
+    handle: Handle,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -81,6 +86,7 @@ impl Proxy {
             running: None,
             counters: Arc::default(),
             state_problems: ProblemReporter::new(drop),
+            handle: Handle::default(),
         }
     }
 }
@@ -98,7 +104,14 @@ impl Apply<ProxyState> for Proxy {
         let (sender, states) = watch::channel(Arc::default());
         let sources = ProblemSources::new(node.problems);
         self.state_problems = sources.source();
-        let mut task = Task { delays: self.delays, target, states, problems: sources.source(), counters: Arc::clone(&self.counters) };
+        let mut task = Task {
+            handle: self.handle.clone(),
+            delays: self.delays,
+            target,
+            states,
+            problems: sources.source(),
+            counters: Arc::clone(&self.counters),
+        };
         let task = tokio::spawn(async move {
             let (mut supervisor, mut states) = (sources.supervisor("configures nginx"), task.states.clone());
             while supervisor.must_restart(task.run(), async { while states.changed().await.is_ok() {} }).await {
@@ -126,6 +139,11 @@ impl Apply<ProxyState> for Proxy {
         if let Err(error) = task.await {
             tracing::error!(%error, "the task that configures nginx failed");
         }
+    }
+
+    fn handle(&self) -> Option<RoleHandle> {
+        let handle: Box<dyn ProxyHandle> = Box::new(self.handle.clone());
+        Some(Arc::new(handle))
     }
 
     fn metrics(&self) -> MetricsReader {
@@ -214,6 +232,20 @@ impl Target {
         }
     }
 
+    fn set_publishers(&mut self, rules: PublisherRules) {
+        match self {
+            Target::Own(installer) => installer.content.publishers = rules,
+            Target::Service(client) => client.content.publishers = rules,
+        }
+    }
+
+    fn take_faults(&mut self) -> RouteFaults {
+        match self {
+            Target::Own(installer) => std::mem::take(&mut installer.faults),
+            Target::Service(client) => std::mem::take(&mut client.faults),
+        }
+    }
+
     fn first_expiry(&self) -> Option<u64> {
         match self {
             Target::Own(installer) => installer.first_expiry,
@@ -231,6 +263,7 @@ impl Target {
 
 /// The task that installs one configuration after the other.
 struct Task {
+    handle: Handle,
     delays: Delays,
     target: Target,
     states: watch::Receiver<Arc<ProxyState>>,
@@ -241,13 +274,22 @@ struct Task {
 impl Task {
     /// Runs until the sender of the states is dropped.
     async fn run(&mut self) {
-        // `None` until nginx has a configuration.
+        // `None` until nginx has a configuration with the current settings.
         let mut installed: Option<Routing> = None;
         let (mut retry, mut backoff) = (None::<Duration>, RETRIES);
         let mut next_attempt = Instant::now() + self.delays.check;
+        let mut publishers = self.handle.publishers.subscribe();
+        // The settings may have been reloaded before this task ran.
+        publishers.mark_changed();
         loop {
-            if let Ok(Err(_stopped)) = timeout_at(next_attempt, self.states.changed()).await {
-                return;
+            tokio::select! {
+                changed = self.states.changed() => if changed.is_err() { return },
+                Ok(()) = publishers.changed() => {
+                    let Some(rules) = publishers.borrow_and_update().clone() else { continue };
+                    self.target.set_publishers(rules);
+                    installed = None;
+                }
+                () = sleep_until(next_attempt) => {}
             }
             let is_due = Instant::now() >= next_attempt;
             if is_due {
@@ -271,6 +313,8 @@ impl Task {
                     self.count(|counters| counters.first_expiry = self.target.first_expiry());
                     let has_problems = !result.problems.is_empty();
                     self.problems.set(result.problems);
+                    let routes = InstalledRoutes { hosts: routing.data.hosts.clone(), faults: self.target.take_faults() };
+                    self.handle.installed.send_replace(Some(Arc::new(routes)));
                     installed = Some(routing);
                     backoff = if has_problems { Backoff::new(MAX_BACKOFF, MAX_BACKOFF) } else { RETRIES };
                     has_problems.then_some(MAX_BACKOFF)

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
+use hivemind_sections::internal::{RouteHistory, readable_routes};
 use hivemind_sections::{HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance, ServiceInstances};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
@@ -50,6 +51,9 @@ pub struct ProxyState {
 struct HostOptions {
     near: BTreeSet<usize>,
     others: BTreeMap<usize, RouteOptions>,
+    history: Arc<RouteHistory>,
+    /// Whether the routes are only the names and paths of an invalid section.
+    is_placeholder: bool,
 }
 
 /// The instances of one service.
@@ -80,8 +84,16 @@ impl ProxyState {
         let mut services = BTreeSet::new();
         for (node, options) in &self.route_options {
             let Some(host) = self.hosts.get(node) else { continue };
-            near.positions.insert(host.host.clone(), options.near.clone());
-            near.options.insert(host.host.clone(), options.others.clone());
+            near.histories.insert(host.host.clone(), Arc::clone(&options.history));
+            if options.is_placeholder {
+                near.placeholders.insert(host.host.clone());
+            }
+            if !options.near.is_empty() {
+                near.positions.insert(host.host.clone(), options.near.clone());
+            }
+            if !options.others.is_empty() {
+                near.options.insert(host.host.clone(), options.others.clone());
+            }
             services.extend(options.near.iter().filter_map(|position| host.section.routes.get(*position)).map(|route| &route.service));
         }
         for service in self.route_counts.keys().filter_map(|service| self.services.get(service)) {
@@ -153,9 +165,11 @@ impl ProxyState {
 
     fn update_host(&mut self, view: &View, node: NodeId) {
         let last = self.hosts.get(&node);
-        let (mut host, options) = host_routes(view, node, last.map(|last| &last.section)).unzip();
+        let is_placeholder = self.route_options.get(&node).is_some_and(|options| options.is_placeholder);
+        let last_valid = if is_placeholder { None } else { last.map(|last| &last.section) };
+        let (mut host, options) = host_routes(view, node, last_valid).unzip();
         // The last valid routes keep their options.
-        if host.as_ref().is_none_or(|host| host.error.is_none()) {
+        if last_valid.is_none() || host.as_ref().is_none_or(|host| host.error.is_none()) {
             match options.filter(|options| *options != HostOptions::default()) {
                 Some(options) => self.route_options.insert(node, options),
                 None => self.route_options.remove(&node),
@@ -205,9 +219,15 @@ fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Op
     if is_private_to_other_ship(view, member, config) {
         return None;
     }
+    let history = Arc::new(RouteHistory::of(&section.body));
     let (section, options, error) = match HttpRoutes::decode(&section.body) {
-        Ok(routes) => (Arc::new(routes.section), HostOptions { near: routes.near, others: routes.options }, None),
-        Err(error) => (last.cloned().unwrap_or_default(), HostOptions::default(), Some(error.to_string())),
+        Ok(routes) => {
+            (Arc::new(routes.section), HostOptions { near: routes.near, others: routes.options, history, is_placeholder: false }, None)
+        }
+        Err(error) => {
+            let routes = last.cloned().unwrap_or_else(|| Arc::new(readable_routes(&section.body)));
+            (routes, HostOptions { history, is_placeholder: true, ..HostOptions::default() }, Some(error.to_string()))
+        }
     };
     let host = HostRoutes { host: member.name.clone(), joined: member.first_joined.0, section, error };
     (!host.section.routes.is_empty() || host.error.is_some()).then_some((host, options))

@@ -19,6 +19,7 @@ use crate::config::ConfigSettings;
 use crate::data::{NearRoutes, ProxyData};
 use crate::install::{InstallError, InstallFiles, Installed, Installer};
 use crate::options::ClientSettings;
+use crate::route_faults::RouteFaults;
 
 /// The name of the request in the data folder.
 const REQUEST_FILE: &str = "nginx-request.json";
@@ -55,21 +56,24 @@ struct Response {
     /// See [`Installer::first_expiry`].
     #[serde(default)]
     first_expiry: Option<u64>,
+    #[serde(default)]
+    faults: RouteFaults,
 }
 
 /// The daemon's side.
 #[derive(Debug)]
 pub(crate) struct ServiceClient {
-    content: ConfigSettings,
+    pub(crate) content: ConfigSettings,
     clients: ClientSettings,
     request_file: PathBuf,
     /// From the last response.
     pub(crate) first_expiry: Option<u64>,
+    pub(crate) faults: RouteFaults,
 }
 
 impl ServiceClient {
     pub(crate) fn new(content: ConfigSettings, clients: ClientSettings, data_dir: &Path) -> Self {
-        ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE), first_expiry: None }
+        ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE), first_expiry: None, faults: RouteFaults::default() }
     }
 
     pub(crate) async fn install(&mut self, data: &ProxyData, near: &NearRoutes) -> Result<Installed, InstallError> {
@@ -83,6 +87,7 @@ impl ServiceClient {
             while written.elapsed() < REPEAT {
                 if let Some(response) = read_response(Path::new(RESPONSE_FILE)).filter(|response| response.id == id) {
                     self.first_expiry = response.first_expiry;
+                    self.faults = response.faults;
                     return response.result.map_err(InstallError::Service);
                 }
                 sleep(POLL).await;
@@ -127,18 +132,20 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
             return result.map_err(InstallError::Service);
         }
         let mut first_expiry = None;
+        let mut faults = RouteFaults::default();
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
                 let mut installer = Installer::new(files.clone(), request.content).with_client_settings(request.clients);
                 let result = installer.install_with_near_routes(&request.data, &request.near).await;
                 first_expiry = installer.first_expiry;
+                faults = installer.faults;
                 result.map_err(|error| error.to_string())
             }
             Err(error) => Err(error),
         };
         last = Some((request.id, result.clone().map(drop)));
-        let response =
-            serde_json::to_vec(&Response { id: request.id, result, first_expiry }).expect("a response consists of strings and lists");
+        let response = serde_json::to_vec(&Response { id: request.id, result, first_expiry, faults })
+            .expect("a response consists of strings and lists");
         replace(response_file, &response, 0o644)?;
     }
 }

@@ -4,5 +4,6 @@
 mod configuration;
 mod incremental_updates;
 mod local_addresses;
+mod ownership;
 mod sites;
 mod upstreams;

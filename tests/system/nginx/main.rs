@@ -185,6 +185,17 @@ async fn only_the_routes_that_nginx_refuses_are_left_out() {
 }
 
 #[tokio::test]
+async fn a_name_that_nginx_refuses_does_not_fall_to_a_wildcard() {
+    let fixture = Fixture::new().await;
+    let one = Backend::start("one");
+    let template = hivemind_nginx::DEFAULT_TEMPLATE.replace("absolute_redirect off;", "{{ 'nonsense;' if 'pay' in name }}");
+    let routes = ["*.a.org", "pay.a.org", "*.pay.a.org"].map(|name| route(name, "/", "web"));
+    let data = ProxyData { hosts: vec![host("web1", 1, &routes)], instances: vec![instance("web", one.address)], ..ProxyData::default() };
+    assert_eq!(fixture.strict_installer(&template).install(&data).await.unwrap().problems.len(), 2);
+    assert_eq!(["repay.a.org", "PAY.a.org.", "x.pay.a.org"].map(|name| fixture.get(name, "/").0), [200, 503, 503]);
+}
+
+#[tokio::test]
 async fn a_path_that_nginx_refuses_keeps_its_name_and_harms_no_other_path() {
     let fixture = Fixture::new().await;
     let one = Backend::start("one");
