@@ -301,13 +301,13 @@ impl Daemon<'_> {
                 () = &mut log_reports => {}
                 request = signals.next() => match request {
                     SignalRequest::Stop(signal) => return signal,
-                    SignalRequest::Reload => drop(self.reload(is_ready, handle)),
+                    SignalRequest::Reload => drop(self.reload(is_ready, handle).await),
                 },
                 // The client may have left.
                 Some(request) = requests.recv() => match request {
                     SettingsRequest::Show(reply) => drop(reply.send(self.running.current().map(|settings| DaemonSettings { settings }))),
                     SettingsRequest::Reload { is_dry_run: true, reply } => drop(reply.send(self.running.compare())),
-                    SettingsRequest::Reload { is_dry_run: false, reply } => drop(reply.send(self.reload(is_ready, handle))),
+                    SettingsRequest::Reload { is_dry_run: false, reply } => drop(reply.send(self.reload(is_ready, handle).await)),
                 },
                 () = &mut data_folder_check => {}
                 () = &mut member_timeout, if !is_ready => {
@@ -329,11 +329,11 @@ impl Daemon<'_> {
     }
 
     /// Reloads the settings. Notifies the service manager only after the first `READY=1`, because `READY=1` also ends a reload.
-    fn reload(&mut self, is_ready: bool, handle: &NodeHandle) -> Result<Reloaded, String> {
+    async fn reload(&mut self, is_ready: bool, handle: &NodeHandle) -> Result<Reloaded, String> {
         if is_ready {
             self.notifier.send_reloading();
         }
-        let reloaded = self.running.reload(&self.log, handle);
+        let reloaded = self.running.reload(&self.log, handle).await;
         if is_ready {
             self.notifier.send("READY=1");
         }

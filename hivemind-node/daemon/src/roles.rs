@@ -4,12 +4,16 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use hivemind_core::role::{RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
+use hivemind_dns_processor::internal::ReloadedPublishers;
 pub use hivemind_host::file::REGISTERED_SERVICES_FILE;
 pub use hivemind_host::{HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address};
 pub use hivemind_nginx::{
     DEFAULT_CERTIFICATES as NGINX_CERTIFICATES, InstallFiles as NginxFiles, RESPONSE_FILE as NGINX_RESPONSE_FILE,
     serve_requests as serve_nginx_requests,
 };
+use hivemind_runtime::NodeHandle;
+use hivemind_sections::PublisherRules;
+use hivemind_sections::internal::ProxyHandle;
 
 /// All roles that the settings file can enable, in the order of the file.
 pub const ROLES: &[RoleDescriptor] = &[
@@ -25,6 +29,10 @@ pub const ROLES: &[RoleDescriptor] = &[
 pub const HOST_ROLE: &str = "host";
 /// The role that answers DNS queries.
 pub const DNS_ROLE: &str = "dns_processor";
+/// The role that configures a proxy.
+const PROXY_ROLE: &str = "nginx";
+/// The setting of roles that a reload applies.
+pub(super) const PUBLISHERS: &str = "publishers";
 /// The port of a DNS server for other hosts, in the commands that the tool suggests.
 pub const DNS_PORT: u16 = 5300;
 /// The roles that a join token admits, unless the operator chooses others. A program that embeds a node has them too: it may publish the
@@ -48,6 +56,23 @@ pub fn host_settings(zones: &[String]) -> RoleSettings {
 pub(super) fn dns_ports(roles: &BTreeMap<String, RoleSettings>) -> Vec<u16> {
     let addresses = roles.get(DNS_ROLE).and_then(|settings| hivemind_dns_processor::listen_addresses(settings).ok());
     addresses.iter().flatten().map(SocketAddr::port).collect()
+}
+
+/// Gives a role other rules for publishers. Returns false if the role has not started.
+pub(super) async fn set_publishers(node: &NodeHandle, role: &str, rules: PublisherRules) -> bool {
+    match role {
+        DNS_ROLE => {
+            let Some(publishers) = node.role_handle::<ReloadedPublishers>() else { return false };
+            publishers.set(rules);
+            hivemind_runtime::internal::update_roles(node).await;
+        }
+        PROXY_ROLE => {
+            let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>() else { return false };
+            proxy.set_publishers(rules);
+        }
+        _ => return false,
+    }
+    true
 }
 
 /// The names, section kinds and dependencies of all roles.

@@ -8,10 +8,12 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
+use hivemind_sections::PublisherRules;
 use hivemind_server::CertificateFiles;
 use thiserror::Error;
 
 use super::LogHandle;
+use crate::roles::{PUBLISHERS, set_publishers};
 use crate::settings_file::offline::OfflineSettings;
 use crate::settings_file::{EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources};
 
@@ -52,7 +54,9 @@ pub(super) struct RunningSettings {
 
 /// Whether a reload applies a setting. The token file matters only to a host that has not joined.
 fn is_reloadable(setting: &str) -> bool {
-    matches!(setting, "log.level" | "restart_grace" | "labels" | "token_file") || setting.starts_with("commands.")
+    matches!(setting, "log.level" | "restart_grace" | "labels" | "token_file")
+        || setting.starts_with("commands.")
+        || setting.rsplit('.').next() == Some(PUBLISHERS)
 }
 
 fn by_path(values: Vec<DaemonSetting>) -> BTreeMap<String, String> {
@@ -132,14 +136,29 @@ impl RunningSettings {
         Reloaded { changes: changes.collect() }
     }
 
+    /// Gives the roles their changed `publishers`. For a role that has not started, the change waits for a restart or the next reload.
+    async fn reload_publishers(&mut self, new: &NodeSettings, node: &NodeHandle) {
+        for (role, running) in &mut self.settings.roles {
+            let Some(value) = new.roles.get(role).and_then(|settings| settings.get(PUBLISHERS, Ok).ok()) else { continue };
+            if running.get(PUBLISHERS, Ok).is_ok_and(|current| current != value)
+                && let Ok(entries) = value.texts()
+                && let Ok(rules) = PublisherRules::parse(&entries)
+                && set_publishers(node, role, rules).await
+            {
+                running.set(PUBLISHERS, value.clone());
+            }
+        }
+    }
+
     /// Applies what needs no restart. The rest, or an error, becomes a problem of the node.
-    pub(super) fn reload(&mut self, log: &LogHandle, node: &NodeHandle) -> Result<Reloaded, String> {
+    pub(super) async fn reload(&mut self, log: &LogHandle, node: &NodeHandle) -> Result<Reloaded, String> {
         let new = self.load().map_err(|error| {
             tracing::error!("cannot reload the settings, the old ones stay in effect: {error}");
             let problem = format!("the daemon would not start again: {error}. Correct the settings, and reload them");
             node.set_problem(ProblemKind::Settings, Some(problem));
             format!("{error}\nthe daemon keeps its former settings")
         })?;
+        self.reload_publishers(&new.settings, node).await;
         let (reloaded, after_restart) = (self.changes(&new), self.needs_restart(&new).join(", "));
         new.log_warnings();
         log.set_level(new.settings.log.level);

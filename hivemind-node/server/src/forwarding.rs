@@ -189,6 +189,10 @@ pub(super) async fn stream_of_expert(request: &RequestContext, expert: Expert, p
     response.status().is_success().then(|| EventSource::new(response.into_body()))
 }
 
+fn is_proxy(member: &MemberInfo) -> bool {
+    member.performs("nginx")
+}
+
 /// Whether the node of this view needs no other member.
 fn is_sufficient(expert: Expert, view: &View) -> bool {
     let own = view.member(view.node);
@@ -196,6 +200,7 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
         Expert::Voter => view.cluster_state.is_voter(view.node),
         Expert::KnowsMembers => view.cluster_state.is_full() || own.is_some_and(MemberInfo::needs_all_members),
         Expert::KnowsConfigs => own.is_some_and(MemberInfo::is_subscriber),
+        Expert::Proxy => own.is_some_and(is_proxy),
         Expert::KeepsJournal => experts(expert, view).iter().any(|member| member.node == view.node),
     }
 }
@@ -217,6 +222,8 @@ pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
         Expert::KnowsMembers if (is_aboard || view.condition.degraded) && is_near(member) && member.needs_all_members() => true,
         Expert::Voter | Expert::KnowsMembers | Expert::KeepsJournal => state.is_voter(member.node),
         Expert::KnowsConfigs => member.is_subscriber(),
+        // The answer is only an addition, and not worth the wait for a dead proxy.
+        Expert::Proxy => is_proxy(member) && view.is_reachable(member.node) && !view.has_failed(member.node),
     };
     let mut members: Vec<&MemberInfo> = in_reach().filter(is_expert).collect();
     members.sort_by_cached_key(|member| {

@@ -57,6 +57,8 @@ pub(super) enum Expert {
     KnowsMembers,
     /// A node with the configs of all hosts.
     KnowsConfigs,
+    /// A node with the role `nginx`.
+    Proxy,
     /// An observer, or else a voter. The handler asks it only for a part of the answer.
     KeepsJournal,
 }

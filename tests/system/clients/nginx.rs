@@ -10,6 +10,7 @@ use hivemind_node::settings_file::NodeSettings;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::wait;
 use hivemind_test_support::wait::TIMEOUT;
+use serde_json::Value;
 
 /// Answers each connection with a fixed text. Returns the port.
 fn start_backend(address: &str, body: &'static str) -> u16 {
@@ -133,6 +134,29 @@ fn a_registered_service_gets_requests_until_it_is_deleted() {
     let services: Services = proxy.voter.poll(&["services"], |list: &Services| list.services.len() == 1);
     assert_eq!(services.services[0].registered, None);
     proxy.wait_for("published");
+}
+
+#[test]
+fn reloaded_publishers_take_effect_and_explain_follows_the_proxy() {
+    let dns = format!("dns_processor.listen=127.0.0.1:{}", free_port());
+    let proxy = Proxy::new(",dns_processor", &[dns]);
+    proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "first"));
+    std::fs::write(proxy.voter.path("hosts.d/dns.toml"), "[[dns]]\nname = 'mail.hive.'\ntype = 'A'\ndata = '192.0.2.1'\n").unwrap();
+    let _daemon = proxy.voter.start_daemon();
+    proxy.wait_for("first");
+    std::fs::create_dir_all(proxy.voter.path("conf.d")).unwrap();
+    for (hosts, is_allowed) in [("us*", false), ("e?1", true)] {
+        let settings =
+            format!("roles.nginx.publishers = ['example.org {hosts}']\nroles.dns_processor.publishers = ['mail.hive {hosts}']\n");
+        std::fs::write(proxy.voter.path("conf.d/publishers.toml"), settings).unwrap();
+        proxy.voter.hivemind(&["reload"]).success();
+        proxy.voter.poll(&["explain", "www.example.org"], |found: &Value| found["published"][0]["left_out"].is_null() == is_allowed);
+        wait::until(
+            || "nginx agrees".to_owned(),
+            || (get(proxy.address, "www.example.org").ends_with("first") == is_allowed).then_some(()),
+        );
+        proxy.voter.poll(&["explain", "mail.hive"], |found: &Value| found["problems"][0].is_null() == is_allowed);
+    }
 }
 
 #[test]

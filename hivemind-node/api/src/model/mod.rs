@@ -17,6 +17,7 @@ mod fault_tolerance;
 mod features;
 mod grants;
 mod host_services;
+mod http_routes;
 mod integer;
 mod located;
 mod member_history;
@@ -68,6 +69,7 @@ pub use host_services::{
     DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus, ServiceBody, ServiceChangeResult,
     ServiceCheck, ServiceRegistration,
 };
+pub use http_routes::{ProxyRoute, ProxyRoutes};
 pub use located::Located;
 pub use member_history::{HistoryEntry, HistoryEntryKind, HistoryOf, LocatedHistory, MemberHistory};
 pub use members::{

@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use hivemind_api::model::{ConfigDetail, Configs, FormerHost, ListedInstance, Member, MemberProblem, MemberState, Problems, Registration};
+use hivemind_api::model::{
+    ConfigDetail, Configs, FormerHost, ListedInstance, Member, MemberProblem, MemberState, Problems, ProxyRoutes, Registration,
+};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
 use hivemind_sections::catalog::names::{self, ServiceNames};
 use hivemind_sections::catalog::{Distance, is_site_local};
 use hivemind_sections::dns_names::reversed_address;
+use hivemind_sections::internal::is_server_name_of;
 use hivemind_sections::{DnsSection, HostSection, HttpRoutes, HttpSection, Section, dns_names};
 use serde::Serialize;
 
@@ -92,6 +95,11 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         }
     }
     prefer_exact_names(&mut published);
+    match client.get(&format!("/api/v1/http-routes/{}", name.trim_end_matches('.'))).await {
+        // A node with version 0.1.2 lacks this route.
+        Err(CliError::Refused(_)) => {}
+        answer => follow_proxy(&mut published, answer?),
+    }
     if near_name.is_some() {
         prefer_own_records(&mut published);
     }
@@ -285,12 +293,22 @@ fn of_config(config: &ConfigDetail, host: Option<&NodeName>, name: &str, served:
     addresses.into_iter().map(|address| published("host", address)).chain(records).chain(routes).collect()
 }
 
-/// Whether the server name of a route, such as `*.example.org`, includes an absolute name.
-fn is_server_name_of(server_name: &str, name: &str) -> bool {
-    let name = name.trim_end_matches('.');
-    match server_name.strip_prefix('*') {
-        Some(domain) => name.len() > domain.len() && name.ends_with(domain),
-        None => name == server_name,
+/// Replaces what the configs suggest about routes with what a proxy does. It also has the routes of hosts that are down.
+fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) {
+    let Some(proxy) = answer.proxy else { return };
+    for one in published.iter_mut().filter(|one| one.source == "http") {
+        one.left_out = Some(format!("the proxy {proxy} does not have this route"));
+    }
+    for route in answer.routes {
+        let data = format!("{}{} to {}", route.server_name, route.path, route.service);
+        // The options follow after a comma.
+        let is_same = |one: &&mut Published| {
+            one.source == "http" && one.host == route.host && (one.data == data || one.data.starts_with(&format!("{data},")))
+        };
+        match published.iter_mut().find(is_same) {
+            Some(known) => known.left_out = route.left_out,
+            None => published.push(Published { left_out: route.left_out, ..Published::new(&route.host, "http", data) }),
+        }
     }
 }
 

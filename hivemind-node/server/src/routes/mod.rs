@@ -13,6 +13,7 @@ mod features;
 mod grants;
 pub(super) mod health;
 mod host_services;
+mod http_routes;
 mod list_stream;
 mod lists;
 pub(super) mod lite;
@@ -61,6 +62,7 @@ static RESOURCES: &[&[Route]] = &[
     timing::ROUTES,
     health::ROUTES,
     host_services::ROUTES,
+    http_routes::ROUTES,
     member_actions::ROUTES,
     member_history::ROUTES,
     members::ROUTES,
