@@ -4,7 +4,7 @@ import statistics
 import sys
 
 from harness import Cluster, Node, run, send, until
-from harness.nginx_process import NginxProcess
+from harness.nginx import Nginx, start_nginx
 from harness.report import Figures, report_rows
 
 ROUNDS = 5
@@ -23,10 +23,10 @@ def rate(name: str) -> float:
 
 def rates() -> Figures:
     with Cluster() as cluster:
-        NginxProcess(cluster, "application", "server { listen 8001; listen 8002; return 200 ok; }")
+        start_nginx(cluster.folder / "application", "server { listen 8001; listen 8002; return 200 ok; }")
         node = Node(cluster, "proxy")
         node.roles.append("host")
-        NginxProcess(cluster, "nginx").give_to(node)
+        Nginx(node)
         node.publish("web", HOST_FILE)
         cluster.bootstrap([node])
         until(lambda: send(80, "GET", "/", headers={"Host": "kept"}).status == 200)

@@ -1,38 +1,56 @@
 """A real nginx, which a node configures. It needs `run --isolated`, and ends with that."""
 
+from pathlib import Path
+
 from .node import Node
 from .programs import run
 from .waiting import until
 
 #: This header of each response lists the instances that nginx has tried, such as `10.1.0.5:8080, 10.1.0.6:8080`.
 TRIED = "X-Tried"
+DEBIAN_NGINX = Path("/usr/sbin/nginx")
+
+
+def start_nginx(folder: Path, directives: str, program: Path = DEBIAN_NGINX) -> int:
+    """Starts an nginx with one worker and these directives in its block `http`. Returns its process id."""
+    (folder / "conf.d").mkdir(parents=True)
+    temporary = " ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    (folder / "nginx.conf").write_text(f"""
+        user root;
+        pid {folder}/nginx.pid;
+        error_log {folder}/error.log notice;
+        events {{}}
+        http {{
+            access_log off;
+            {directives}
+            {temporary}
+            include conf.d/*.conf;
+        }}
+    """)
+    # Some builds expect a folder for their first log.
+    (folder / "nginx").write_text(f'#!/bin/sh\nexec {program} -e {folder}/error.log "$@"\n')
+    (folder / "nginx").chmod(0o755)
+    run(folder / "nginx", "-c", folder / "nginx.conf")
+    return int(until((folder / "nginx.pid").read_text))
 
 
 class Nginx:
-    def __init__(self, node: Node) -> None:
-        """Starts nginx, and gives its role to a node in a namespace that has not joined yet."""
-        folder = node.folder / "nginx"
-        (folder / "conf.d").mkdir(parents=True)
-        self.log = folder / "error.log"
-        temporary = " ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        main_file = folder / "nginx.conf"
-        main_file.write_text(f"""
-            user root;
-            pid {folder}/nginx.pid;
-            error_log {self.log} notice;
-            events {{}}
-            http {{
-                access_log off;
-                add_header {TRIED} $upstream_addr always;
-                {temporary}
-                include conf.d/*.conf;
-            }}
-        """)
+    def __init__(self, node: Node, program: Path = DEBIAN_NGINX) -> None:
+        """Starts nginx, and gives its role to a node that has not joined yet."""
+        self.folder = node.folder / "nginx"
+        self.log = self.folder / "error.log"
+        self.config = self.folder / "conf.d/hivemind.conf"
         with node.entered():
-            run("nginx", "-e", self.log, "-c", main_file)
-        until((folder / "nginx.pid").exists)
+            self.pid = start_nginx(self.folder, f"add_header {TRIED} $upstream_addr always;", program)
         node.roles.append("nginx")
-        node.settings |= {"nginx.direct": "true", "nginx.main_file": str(main_file), "nginx.config": f"{folder}/conf.d/hivemind.conf"}
+        files = {"program": "nginx", "main_file": "nginx.conf", "certificates": "certificates"}
+        node.settings |= {f"nginx.{setting}": str(self.folder / file) for setting, file in files.items()}
+        node.settings |= {"nginx.direct": "true", "nginx.config": str(self.config)}
+
+    def workers(self) -> set[str]:
+        """The process ids of the workers that accept connections."""
+        children = Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split()
+        return {child for child in children if "shutting down" not in Path(f"/proc/{child}/cmdline").read_text()}
 
     def reloads(self) -> int:
         """By the log of nginx, so a restart of the daemon does not reset the count."""

@@ -3,15 +3,16 @@
 All proxies have `resolver`, and trust 127.0.0.1. Run the tests with `tests/harness/run --isolated pytest tests/system/proxy`.
 """
 
+import os
 import signal
 from dataclasses import dataclass
 from pathlib import Path
 
 from harness import Answer, Cluster, Node, run, send, until
-from harness.nginx_process import NginxProcess
+from harness.nginx import DEBIAN_NGINX, Nginx, start_nginx
 
 REPOSITORY = Path(__file__).parents[3]
-PROGRAMS = [Path("/usr/sbin/nginx"), *(REPOSITORY / f"target/conda/envs/nginx-{age}/sbin/nginx" for age in ("oldest", "newest"))]
+PROGRAMS = [DEBIAN_NGINX, *(REPOSITORY / f"target/conda/envs/nginx-{age}/sbin/nginx" for age in ("oldest", "newest"))]
 #: The application listens here, at all IPv4 addresses.
 PORTS = range(8001, 8005)
 
@@ -19,7 +20,7 @@ PORTS = range(8001, 8005)
 @dataclass
 class Proxy:
     node: Node
-    nginx: NginxProcess
+    nginx: Nginx
     port: int
     tls_port: int
 
@@ -38,7 +39,7 @@ class Proxy:
 
     def reload(self) -> None:
         former = until(self.nginx.workers)
-        self.nginx.program.process.send_signal(signal.SIGHUP)
+        os.kill(self.nginx.pid, signal.SIGHUP)
         until(lambda: former.isdisjoint(self.nginx.workers()))
 
 
@@ -46,15 +47,14 @@ class Proxies(Cluster):
     def set_up(self) -> None:
         listen = "".join(f"listen {port};" for port in PORTS)
         answer = "add_header Request $connection_requests; return 200 $server_addr:$server_port;"
-        NginxProcess(self, "application", f"server {{ {listen} {answer} }}")
+        start_nginx(self.folder / "application", f"server {{ {listen} {answer} }}")
         self.all: list[Proxy] = []
         self._publications = 0
         for number, program in enumerate(PROGRAMS, 1):
             node = Node(self, f"h{number}")
-            proxy = Proxy(node, NginxProcess(self, f"nginx{number}", program=program), 80 + number, 443 + number)
+            proxy = Proxy(node, Nginx(node, program), 80 + number, 443 + number)
             self.all.append(proxy)
             node.roles += ["host", "dns_processor"]
-            proxy.nginx.give_to(node)
             node.settings |= {
                 "nginx.listen": f"127.0.0.1:{proxy.port}",
                 "nginx.listen_tls": f"127.0.0.1:{proxy.tls_port}",

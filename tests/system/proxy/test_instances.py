@@ -77,7 +77,7 @@ def test_with_a_resolver_only_the_first_address_of_a_host_gets_requests(proxies:
     for proxy in proxies.all:
         assert ("web.service.hive:8001" in proxy.nginx.config.read_text()) == (addresses == "[]")
         assert {proxy.instance("plain") for _ in range(30)} == {"127.0.1.1:8001", "127.0.1.2:8001"}
-        assert "[::1]" not in proxy.nginx.program.log.read_text()
+        assert "[::1]" not in proxy.nginx.log.read_text()
 
 
 def test_only_a_route_with_keepalive_uses_a_connection_again(proxies: Proxies) -> None:
