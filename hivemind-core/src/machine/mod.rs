@@ -69,6 +69,7 @@ mod interface;
 mod lifecycle;
 mod recovery;
 mod requests;
+mod returning_hosts;
 mod routing;
 mod view_builder;
 
@@ -254,6 +255,7 @@ impl Machine {
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
+            MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),
             MachineInput::Publish { request, sections } => {
                 let outcome = publish_requests::publish(&sections, &self.profile.roles, &mut self.configs, &mut context!(self));
                 if let Some(reply) = self.publish_requests.reply_to(request, outcome) {

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_types::internal::PortTrials;
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
+use super::returning_hosts::ReturningHosts;
 use crate::configs::{ClusterContext, Configs};
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
@@ -22,6 +24,8 @@ pub(super) struct ViewBuilder {
     nearest_sites: Arc<[Option<SiteName>]>,
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,
+    port_trials: Option<Arc<PortTrials>>,
+    returning_hosts: ReturningHosts,
     current: Option<Arc<View>>,
 }
 
@@ -40,6 +44,15 @@ impl ViewBuilder {
             };
             self.changed.configs.insert(node);
         }
+    }
+
+    pub(super) fn set_port_trials(&mut self, trials: Arc<PortTrials>, settings: &Settings) {
+        if let Some(view) = &self.current
+            && !settings.has_bug(InjectedBug::PortResultsIgnored)
+        {
+            self.changed.reachability.extend(trials.changed_hosts(self.port_trials.as_deref(), view));
+        }
+        self.port_trials = Some(trials);
     }
 
     pub(super) fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
@@ -87,6 +100,13 @@ impl ViewBuilder {
             last_configs.extend(view.configs.remove_with_key(&failed));
         }
         view.set_last_configs(last_configs);
+        if let Some(before) = &self.current
+            && !settings.has_bug(InjectedBug::ReturningHostForgotten)
+        {
+            self.returning_hosts.find(before, &view);
+        }
+        self.returning_hosts.complete(&mut view, &mut changed);
+        PortTrials::set(&mut view, self.port_trials.clone());
         view.set_nearest_sites(Arc::clone(&self.nearest_sites));
         view.set_home_voters(self.home_voters.clone());
         view.set_overdue_restarts(self.overdue_restarts.clone());

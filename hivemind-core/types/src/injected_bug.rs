@@ -91,4 +91,8 @@ pub enum InjectedBug {
     LastConfigsDropped,
     /// S17: when its link returns, a site drops the configs of its own hosts that the voters have marked as cut off.
     CutOffSiteHidesItself,
+    /// S5: a host that returns with a new id has no config until its new one arrives.
+    ReturningHostForgotten,
+    /// S16: the roles do not learn that a port has another result.
+    PortResultsIgnored,
 }

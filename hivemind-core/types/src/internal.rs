@@ -1,5 +1,6 @@
 //! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 
+pub use crate::port_trials::{HostTrials, PortState, PortTrials};
 pub use crate::released::operations::check_encoding;
 pub use crate::wire::rollout::drained_label;
 

@@ -14,6 +14,7 @@ pub mod injected_bug;
 #[doc(hidden)]
 pub mod internal;
 pub mod keys;
+mod port_trials;
 pub mod printable;
 pub mod problem;
 mod quantity_text;

@@ -73,7 +73,7 @@ impl View {
     }
 
     /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last ids. Never send clients to their addresses:
-    /// other machines may have these now.
+    /// other machines may have these now. A host that has returned is here under its new id, until its new config arrives.
     pub fn last_configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
         &self.cluster_state.local.last_configs
     }

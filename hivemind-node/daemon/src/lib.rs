@@ -13,6 +13,7 @@ mod log;
 mod log_priority;
 mod log_rate_limit;
 mod log_writer;
+mod machine_shutdown;
 mod preparation;
 mod protocol_runtime;
 pub mod roles;
@@ -190,6 +191,9 @@ async fn run_node(
     if node.is_ephemeral() && end == Ok(StopSignal::Terminate) {
         node.leave_for_shutdown().await;
     } else if end.is_ok() {
+        if end == Ok(StopSignal::Terminate) && machine_shutdown::is_under_way().await {
+            node.handle().announce_shutdown().await;
+        }
         daemon.announce_restart(node.handle()).await;
         node.transfer_leadership().await;
     }

@@ -17,6 +17,7 @@ mod legacy;
 pub mod measurements;
 mod node;
 pub mod outbox;
+mod port_trials;
 mod problem_board;
 mod reconciler;
 mod recovery;

@@ -84,7 +84,7 @@ impl Role for DnsProcessor {
         if Viewpoint::may_have_moved(view, changed) {
             // Update the last zone instead of replacing it: it has the last valid sections of hosts with invalid ones.
             let removed: Vec<_> = last.members().filter(|node| !is_present(view, *node)).collect();
-            let mut nodes: Vec<_> = view.cluster_state.members().keys().copied().collect();
+            let mut nodes: Vec<_> = view.cluster_state.hosts().map(|host| host.node).collect();
             nodes.extend(view.registered.keys().filter(|node| node.is_outside()));
             nodes.extend(removed);
             set_members(&mut edit, view, &voters, nodes.into_iter());
@@ -112,15 +112,17 @@ fn set_members(edit: &mut ZoneEdit, view: &View, voters: &OrdSet<NodeId>, nodes:
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
         let voter = view.member(node).filter(|_| voters.contains(&node)).and_then(|member| member.addresses.first().copied());
+        let has_old_results = view.configs.get(&node).is_some_and(|signed| signed.config.node != node);
         match RegistryHost::of(view, node).and_then(|registered| registered_host_of(view, node, registered)) {
-            Some((host, context)) => edit.set_host_with(node, Some(host), HostContext { voter, ..context }),
+            Some((host, context)) => edit.set_host_with(node, Some(host), HostContext { has_old_results, voter, ..context }),
             None => {
                 let placement = view.member(node).map(|member| Viewpoint::from(view).placement_of(member)).unwrap_or_default();
                 // A voter is an instance of the service `consul`, even if it publishes nothing.
                 let host = host_of(view, node).filter(|_| voter.is_some() || view.configs.contains_key(&node));
-                edit.set_host_with(node, host, HostContext { placement, voter, ..HostContext::default() });
+                edit.set_host_with(node, host, HostContext { placement, has_old_results, voter, ..HostContext::default() });
             }
         }
+        edit.set_kept_instances(view, node);
         edit.set_server(node, server_of(view, node));
     }
 }
@@ -165,7 +167,10 @@ fn registered_host_of(view: &View, node: NodeId, registered: RegistryHost) -> Op
         sections,
         readiness: host.readiness.unwrap_or(Readiness::Down),
     };
-    Some((published, HostContext { placement: host.placement, registered: services, outside_node: host.outside_node, voter: None }))
+    Some((
+        published,
+        HostContext { placement: host.placement, registered: services, outside_node: host.outside_node, ..HostContext::default() },
+    ))
 }
 
 /// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,

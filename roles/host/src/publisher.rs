@@ -140,6 +140,9 @@ impl<'a> Publisher<'a> {
     async fn answer(&mut self, batch: Vec<Request>) {
         let mut responses = Vec::new();
         for (request, reply) in batch {
+            self.services.is_ephemeral |= request.is_ephemeral;
+            self.services.is_shutting_down |= request.is_shutting_down;
+            self.services.has_changed |= request.is_ephemeral || request.is_shutting_down;
             if let Some(labels) = &request.labels {
                 self.services.labels.clone_from(labels);
                 self.services.has_changed = true;

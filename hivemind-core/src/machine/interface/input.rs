@@ -111,6 +111,9 @@ pub enum MachineInput {
     },
     /// A role has other settings, so all roles compute their desired states again.
     RoleSettingsChanged,
+    /// The driver has tried the ports of silent hosts. Without this input, clients do not keep their instances.
+    #[doc(hidden)]
+    PortsTried(std::sync::Arc<hivemind_types::internal::PortTrials>),
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
     Publish {
         /// Identifies the [`Reply`](crate::machine::Reply).

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::ids::NodeId;
+use crate::port_trials::PortTrials;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::site::SiteName;
 
@@ -12,6 +13,7 @@ use crate::wire::site::SiteName;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LocalKnowledge {
     pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,
+    pub(crate) port_trials: Option<Arc<PortTrials>>,
     pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
     pub(crate) home_voters: OrdMap<NodeId, NodeId>,
     pub(crate) overdue_restarts: OrdSet<NodeId>,

@@ -229,7 +229,11 @@ pub struct ListedInstance {
     /// Whether it has failed repeatedly, and has not been stable since. Missing if it has not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub flapping: bool,
-    /// Since when its host is down, in milliseconds since 1970. The other fields are the last known ones. Only in lists with `down=true`.
+    /// Whether clients get it because its port accepts connections, although its daemon restarts or is silent. Missing if they do not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kept: bool,
+    /// Since when its host is down, in milliseconds since 1970. The other fields are the last known ones. Only in lists with `down=true`,
+    /// unless it is served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub down_since_ms: Option<u64>,
     /// The site of its host. Missing if that has none.
@@ -256,6 +260,7 @@ impl From<InstanceDetail> for ListedInstance {
             only_in_dns: false,
             awaits_check: false,
             flapping: false,
+            kept: false,
             down_since_ms: None,
             site: None,
             distance: None,
@@ -313,6 +318,10 @@ impl ListedInstance {
         let instance = &self.detail.instance;
         match instance.doubt() {
             _ if !instance.served => None,
+            _ if self.kept && instance.state == MemberState::Restarting => {
+                Some("its port is open, while its node has stopped, or restarts")
+            }
+            _ if self.kept => Some("its port is open, while its daemon is silent"),
             _ if self.awaits_check => Some("no other instance is healthy: it waits for the first result of its health check"),
             None if self.flapping => Some("too few other instances are healthy: it flaps"),
             doubt => doubt,

@@ -76,7 +76,8 @@ struct ServiceList {
 pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
     let shows_failures = args.failed || !printer.json;
     let mut services = if shows_failures { fetch_services_with_down(client).await? } else { fetch_all(client, "/api/v1/services").await? };
-    services.total -= services.total.min(services.services.iter().filter(|listed| listed.down_since_ms.is_some()).count() as u64);
+    let is_lost = |listed: &ListedInstance| listed.down_since_ms.is_some() && !listed.detail.instance.served;
+    services.total -= services.total.min(services.services.iter().filter(|listed| is_lost(listed)).count() as u64);
     if let Some(name) = &args.name {
         services.services.retain(|listed| names::selects(name, listed.written_name()));
         services.former.retain_mut(|host| {
@@ -91,7 +92,7 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
         (true, false) => Some(fetch_failed(client).await?),
         (is_wanted, _) => is_wanted.then(Vec::new),
     };
-    let down = shows_failures.then(|| services.services.extract_if(.., |listed| listed.down_since_ms.is_some()).collect());
+    let down = shows_failures.then(|| services.services.extract_if(.., |listed| is_lost(listed)).collect());
     let list = ServiceList { services, failed, down };
     printer.data(&list, |ServiceList { services, failed, down }| {
         let instances = || services.services.iter().chain(down.iter().flatten());

@@ -91,6 +91,11 @@ fn node_settings() -> Vec<Setting> {
             "How long the cluster keeps this node's DNS names after SIGTERM, while the node restarts. 0 s to 1 h.",
         ),
         Setting::new(
+            "keep_silent_instances",
+            true,
+            "Whether the answers of this node keep an instance whose daemon restarts or is silent, while its port accepts connections.",
+        ),
+        Setting::new(
             "min_free_space",
             1024,
             "Free disk space that regions leave to the rest of the node, but at most 5 % of the disk: a size such as \"2G\", or a number of MiB. Below it, the regions that this node leads accept only deletions.",

@@ -33,10 +33,10 @@ use super::error::NodeStartError;
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity, site_of_token,
 };
-use super::service_registration::{OfferedServices, Publisher, moved_host_section};
+use super::service_registration::{OfferedServices, Publisher, mark_as_ephemeral, moved_host_section};
 use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_registry_tasks,
-    spawn_seed_resolver, spawn_transfer_monitor,
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_port_prober,
+    spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
 };
 use crate::commands::Commands;
 use crate::driver::{Driver, DriverError};
@@ -53,7 +53,7 @@ use crate::state_machine::{Installation, StateMachine};
 /// |---|---|
 /// | first certificate | [`token_file`](Self::token_file) or [`token`](Self::token) |
 /// | what the node publishes | [`offers`](Self::offers), [`publishes`](Self::publishes) |
-/// | what it does with the data of others | [`role`](Self::role) |
+/// | what it does with the data of others | [`role`](Self::role), [`keep_silent_instances`](Self::keep_silent_instances) |
 /// | what others may run on it | [`commands`](Self::commands) |
 /// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`site`](Self::site), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region), [`state_machine`](Self::state_machine) |
@@ -87,6 +87,7 @@ pub struct NodeBuilder {
     transport_settings: TransportSettings,
     protocol_runtime: Option<Handle>,
     max_queue_bytes: u64,
+    keeps_silent_instances: bool,
     copy_prefixes: CopyPrefixes,
 }
 
@@ -137,6 +138,7 @@ impl NodeBuilder {
             transport_settings: TransportSettings::default(),
             protocol_runtime: None,
             max_queue_bytes: DEFAULT_MAX_BYTES,
+            keeps_silent_instances: true,
             copy_prefixes: CopyPrefixes::default(),
         }
     }
@@ -216,6 +218,13 @@ impl NodeBuilder {
     /// or none.
     pub fn site(mut self, site: impl Into<Option<SiteName>>) -> Self {
         self.site = site.into();
+        self
+    }
+
+    /// Whether the roles of this node keep an instance whose daemon restarts or is silent, while its port accepts connections. The node
+    /// tries these ports itself. Default: yes.
+    pub fn keep_silent_instances(mut self, keeps: bool) -> Self {
+        self.keeps_silent_instances = keeps;
         self
     }
 
@@ -428,7 +437,7 @@ impl NodeBuilder {
             Transport::bind(self.listen, &identity, transport_settings)?
         };
         let addresses = advertised.with_port(transport.local_addr().port());
-        let (publication, advertised) = (offered.map(|offered| offered.sections(&addresses)), addresses.clone());
+        let (publication, advertised) = (offered.map(|offered| offered.sections(&addresses, is_ephemeral)), addresses.clone());
         let keys: Arc<dyn Keys> = identity.keys().clone();
         let seed = random_number()?;
         let started_roles = match StartedRoles::start(&mut self.roles, &name, folder.as_ref(), &addresses, self.retries_roles).await {
@@ -508,6 +517,10 @@ impl NodeBuilder {
             // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
             node.tasks.spawn(super::membership::remove_certificate_when_gone(node.handle.clone(), folder));
         }
+        if is_ephemeral {
+            node.tasks
+                .supervise(&node.handle, "marks the services as ephemeral", node.handle.clone(), |node| Box::pin(mark_as_ephemeral(node)));
+        }
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         spawn_transfer_monitor(&node);
@@ -515,6 +528,9 @@ impl NodeBuilder {
             spawn_disk_monitor(&node, folder.clone(), min_free_bytes, (cache_failure, record_files));
             // Not supervised: it runs once. If it fails, the original stays until the next start.
             node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
+        }
+        if reads_services && self.keeps_silent_instances {
+            spawn_port_prober(&node).await;
         }
         spawn_registry_tasks(&node, reads_services);
         node.table_copies.load(folder.clone(), cluster, self.copy_prefixes, &node).await;

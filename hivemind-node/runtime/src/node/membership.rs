@@ -9,6 +9,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
+use hivemind_sections::ServiceRegistry;
+use hivemind_sections::catalog::ChangeRequest;
 use thiserror::Error;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::timeout;
@@ -128,6 +130,16 @@ impl NodeHandle {
         let announced =
             timeout(ANNOUNCE_TIMEOUT, self.propose_for_this_node(|node| ControlOperation::AnnounceRestart { node, grace })).await;
         announced.unwrap_or(Err(MembershipError::OutcomeUnknown))
+    }
+
+    /// Tells the cluster that the applications of this machine stop too, so that clients do not keep its instances. Call it before
+    /// [`announce_restart`](Self::announce_restart). It needs the role `host`.
+    pub async fn announce_shutdown(&self) {
+        let Some(registry) = self.role_handle::<ServiceRegistry>() else { return };
+        let mut request = ChangeRequest::default();
+        request.is_shutting_down = true;
+        // If this fails, the instances leave the answers when their ports close.
+        drop(timeout(ANNOUNCE_TIMEOUT, registry.change(request)).await);
     }
 
     /// Transfers leadership to another voter if this node is the leader, so that the cluster need not wait for an election.

@@ -7,7 +7,10 @@ use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config;
 use hivemind_net::{is_local_address, is_private};
-use hivemind_sections::{HostSection, IntoSections as _, Section as _, SectionError, Service, ServiceSection};
+use hivemind_sections::catalog::{ChangeRequest, HostServices};
+use hivemind_sections::{HostSection, IntoSections as _, Section as _, SectionError, Service, ServiceRegistry, ServiceSection};
+
+use crate::handle::NodeHandle;
 
 /// The services that the program offers on this machine.
 pub(super) struct OfferedServices {
@@ -27,7 +30,13 @@ impl OfferedServices {
     }
 
     /// The sections to publish, for a node that advertises these addresses.
-    pub(super) fn sections(self, advertised: &[SocketAddr]) -> Vec<host_config::Section> {
+    pub(super) fn sections(mut self, advertised: &[SocketAddr], is_ephemeral: bool) -> Vec<host_config::Section> {
+        for section in &mut self.services {
+            if is_ephemeral && let Ok(mut services) = HostServices::decode(&section.body) {
+                services.is_ephemeral = true;
+                section.body = services.encode().into();
+            }
+        }
         let addresses = unique_addresses(advertised);
         let host = self.with_addresses.then(|| (&HostSection { addresses }).into_sections().ok()).flatten();
         host.into_iter().flatten().chain(self.services).collect()
@@ -85,4 +94,26 @@ impl Role for Publisher {
     }
 
     fn desired(&self, _view: &View) {}
+}
+
+/// Adds to the services of this host that it is ephemeral, which only the voters know otherwise. Runs until the node stops.
+pub(super) async fn mark_as_ephemeral(node: &NodeHandle) {
+    loop {
+        let seq = node.status().machine.own_seq;
+        let section = node.query(|machine| machine.own_section(&HostServices::kind())).await.ok().flatten();
+        let services = section.and_then(|body| HostServices::decode(&body).ok()).unwrap_or_default();
+        if !services.is_ephemeral
+            && !services.entries.is_empty()
+            && let Some(registry) = node.role_handle::<ServiceRegistry>()
+        {
+            let mut request = ChangeRequest::default();
+            request.is_ephemeral = true;
+            // The role reports it as a problem if it cannot publish.
+            drop(registry.change(request).await);
+        }
+        // The role forgets the mark if it starts again.
+        if node.wait_for_status(|status| status.machine.own_seq != seq).await.is_none() {
+            return;
+        }
+    }
 }

@@ -35,6 +35,7 @@ use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
 use crate::measurements::DiskSpace;
+use crate::port_trials::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
 use crate::registry;
@@ -249,6 +250,12 @@ pub(super) fn spawn_seed_resolver(node: &Node, name: NodeName, seeds: Vec<Seed>)
         let resolver = SeedResolver::new(name, seeds, node.handle.clone());
         node.tasks.supervise(&node.handle, "resolves the names of seeds", resolver, |resolver| Box::pin(resolver.run()));
     }
+}
+
+/// Spawns the task that tries the ports of silent hosts.
+pub(super) async fn spawn_port_prober(node: &Node) {
+    let prober = PortProber::start(node.handle.clone()).await;
+    node.tasks.supervise(&node.handle, "tries the ports of silent hosts", prober, |prober| Box::pin(prober.run()));
 }
 
 /// Spawns a task that shows stalled transfers as a problem.

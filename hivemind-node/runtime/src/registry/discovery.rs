@@ -21,6 +21,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_site_local, names};
+use hivemind_sections::internal::ON_EPHEMERAL_HOST;
 use tokio::sync::watch;
 
 use super::instances::{EntryInstances, Target};
@@ -114,7 +115,7 @@ impl PlacedEntry {
         self.entry.instances.iter().zip(&self.hosts).filter(move |(_, own)| **own == Some(host)).map(|(instance, _)| instance)
     }
 
-    /// Whether it is bound, and all its instances are on a host that was removed as failed. No client gets these.
+    /// Whether it is bound, and all its instances are on a host that was removed as failed.
     fn is_bound_to_down_host(&self, view: &View) -> bool {
         let state = &view.cluster_state;
         let is_down = |host: &Option<NodeId>| host.is_some_and(|host| !state.is_member(host) && state.absent_by_id().contains_key(&host));
@@ -288,6 +289,9 @@ fn registry_host(host: NodeId, entries: &[&PlacedEntry], view: &View) -> Registr
             let mut service = service.clone();
             if let Some((copy, node)) = placed.entry.outside_node.as_ref().zip(registered.outside_node.as_ref()) {
                 lend_address(&mut service, copy, node);
+            }
+            if placed.entry.owner.as_ref().and_then(|owner| owner.find(view)).is_some_and(|owner| owner.node == host) {
+                service.extra.insert(ON_EPHEMERAL_HOST.to_owned(), true.into());
             }
             registered.entries.push(service);
             if let Target::Address(ip) = target

@@ -62,5 +62,12 @@ fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> 
     }
     hosts.extend(request.app.history.former_hosts().into_iter().map(|former| (former.host.clone(), former)));
     let is_member = |name: &str| NodeName::new(name).is_ok_and(|name| catalog.view.member_by_name(&name).is_some());
-    hosts.into_values().filter(|former| !is_member(&former.host)).collect()
+    for listed in catalog.listed.values().filter(|listed| listed.down_since_ms.is_some()) {
+        // Clients still get this service there.
+        let instance = &listed.detail.instance;
+        if let Some(host) = hosts.get_mut(&instance.host) {
+            host.services.retain(|service| *service != instance.name);
+        }
+    }
+    hosts.into_values().filter(|former| !is_member(&former.host) && !former.services.is_empty()).collect()
 }

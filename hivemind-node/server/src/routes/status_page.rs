@@ -210,6 +210,7 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
         };
         let detail = match service.status {
             ServiceStatus::Draining | ServiceStatus::Maintenance if !service.output.is_empty() => format!(": {}", Escaped(&service.output)),
+            ServiceStatus::Unknown if listed.kept => "; still used, because its port accepts connections".to_owned(),
             ServiceStatus::Failing | ServiceStatus::Unknown if service.served => "; still used, because no instance is healthy".to_owned(),
             _ => String::new(),
         };

@@ -1,5 +1,6 @@
 //! The service instances of one host, as the API shows them.
 
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -9,6 +10,7 @@ use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent};
+use hivemind_sections::internal::{SilentHost, Standing};
 
 use super::members::{labels_of, state};
 
@@ -16,15 +18,41 @@ use super::members::{labels_of, state};
 pub(super) struct Candidate {
     /// Sorts the instances by service and host.
     pub(super) key: String,
-    /// `None` if clients never get it.
-    pub(super) readiness: Option<Readiness>,
+    pub(super) rank: Rank,
     pub(super) listed: ListedInstance,
+}
+
+/// What the choice among the instances of a service needs to know about one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rank {
+    /// `None` if clients never get it.
+    pub(super) standing: Option<Standing>,
+    pub(super) has_ip: bool,
+    /// Whether its port has decided its standing.
+    pub(super) is_kept: bool,
 }
 
 pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId) -> Vec<Candidate> {
     let view = viewpoint.view();
-    let Some(host) = CatalogHost::seen_from(viewpoint, node) else { return Vec::new() };
-    host.instances().map(|instance| candidate(view, node, &host, instance)).collect()
+    let mut candidates = BTreeMap::new();
+    if let Some(host) = CatalogHost::seen_from(viewpoint, node) {
+        let all = host.instances().map(|instance| candidate(view, node, &host, instance));
+        candidates.extend(all.map(|candidate| (candidate.key.clone(), candidate)));
+    }
+    if let Some(silent) = SilentHost::of(viewpoint, node) {
+        for (standing, mut instance) in silent.kept(view) {
+            if standing >= Standing::Silent && !view.is_restarting(node) {
+                instance.readiness = Some(Readiness::Down);
+            }
+            let mut kept = candidate(view, node, &silent.last_heard, instance);
+            kept.rank = Rank { standing: Some(standing), has_ip: true, is_kept: true };
+            if is_absent(view, node) {
+                kept.listed.down_since_ms = view.cluster_state.absent_by_id().get(&node).map(|absent| absent.since.0);
+            }
+            candidates.insert(kept.key.clone(), kept);
+        }
+    }
+    candidates.into_values().collect()
 }
 
 /// The last instances of a host by their keys, if it is down.
@@ -43,8 +71,10 @@ pub(super) fn of_down_host(viewpoint: Viewpoint<'_>, node: NodeId) -> Vec<(Strin
 fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstance<'_>) -> Candidate {
     let entry = found.entry;
     // Without an address, clients cannot reach it.
-    let readiness = found.readiness.filter(|_| !found.addresses.is_empty() || found.host_name.is_some());
-    let is_down = readiness == Some(Readiness::Down) || host.placement.is_out_of_reach || is_absent(view, node);
+    let has_address = !found.addresses.is_empty() || found.host_name.is_some();
+    let standing = if has_address { Standing::of(&found) } else { None };
+    let rank = Rank { standing, has_ip: found.host_name.is_none(), is_kept: false };
+    let is_down = (has_address && found.readiness == Some(Readiness::Down)) || host.placement.is_out_of_reach || is_absent(view, node);
     let (status, output) = status(view, node, &found, is_down);
     let instance = ServiceInstance {
         name: entry.label(),
@@ -79,7 +109,7 @@ fn candidate(view: &View, node: NodeId, host: &CatalogHost, found: CatalogInstan
     listed.labels = labels_of(host);
     listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);
     listed.withheld_addresses = found.withheld_addresses;
-    Candidate { key, readiness, listed }
+    Candidate { key, rank, listed }
 }
 
 /// The status, and why it is drained or what the health check has found.

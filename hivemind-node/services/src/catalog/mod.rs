@@ -15,7 +15,8 @@ use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::catalog::{CatalogHost, Readiness, Viewpoint};
+use hivemind_sections::catalog::{CatalogHost, Viewpoint};
+use hivemind_sections::internal::{PortTrials, Standing, Tally};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
@@ -37,8 +38,8 @@ pub struct Catalog {
     pub with_down: OrdMap<String, Arc<ListedInstance>>,
     /// The part of each instance that 0.1.1 has released, by the same key. It shares its memory with `listed`.
     pub instances: OrdMap<String, Arc<InstanceDetail>>,
-    /// The readiness of each instance, and whether it has an IP address, by the same key.
-    readiness: OrdMap<String, (Option<Readiness>, bool)>,
+    /// By the same key. A kept instance of a host that is down is here even while it is not served, and so not listed.
+    ranks: OrdMap<String, instances::Rank>,
     clients: Clients,
     /// The sites that have had instances.
     sites: OrdSet<Option<String>>,
@@ -125,7 +126,7 @@ impl Catalog {
             listed: OrdMap::new(),
             with_down: OrdMap::new(),
             instances: OrdMap::new(),
-            readiness: OrdMap::new(),
+            ranks: OrdMap::new(),
             clients,
             sites: OrdSet::new(),
         };
@@ -167,7 +168,7 @@ impl Catalog {
                 self.listed.remove(&former.key);
                 self.with_down.remove(&former.key);
                 self.instances.remove(&former.key);
-                self.readiness.remove(&former.key);
+                self.ranks.remove(&former.key);
                 services.insert(former.listed.detail.instance.name.clone());
             }
         }
@@ -188,7 +189,7 @@ impl Catalog {
             self.with_down.extend(instances::of_down_host(viewpoint, node));
             for candidate in instances::of_host(viewpoint, node) {
                 services.insert(candidate.listed.detail.instance.name.clone());
-                self.readiness.insert(candidate.key.clone(), (candidate.readiness, candidate.listed.host_name.is_none()));
+                self.ranks.insert(candidate.key.clone(), candidate.rank);
                 self.sites.insert(candidate.listed.site.clone());
                 added.insert(candidate.key, candidate.listed);
             }
@@ -200,27 +201,56 @@ impl Catalog {
     }
 
     fn choose_instances(&mut self, service: &str, added: &mut BTreeMap<String, ListedInstance>) {
-        let all = || self.readiness.range(keys_of(service));
+        let all = || self.ranks.range(keys_of(service));
         // Proxies choose among the instances with an IP address, and DNS among all.
-        let best_for_proxies = all().filter_map(|(_, (readiness, has_ip))| readiness.filter(|_| *has_ip)).min();
-        let best_for_dns = all().filter_map(|(_, (readiness, _))| *readiness).min();
-        for (key, &(readiness, has_ip)) in all() {
-            let is_served = has_ip && readiness.is_some() && readiness == best_for_proxies;
-            let only_in_dns = !has_ip && readiness.is_some() && readiness == best_for_dns;
+        let for_proxies: Tally = all().filter(|(_, rank)| rank.has_ip).filter_map(|(_, rank)| rank.standing).collect();
+        let for_dns: Tally = all().filter_map(|(_, rank)| rank.standing).collect();
+        for (key, rank) in all() {
+            let is_served = rank.has_ip && rank.standing.is_some_and(|standing| for_proxies.serves(standing));
+            let only_in_dns = !rank.has_ip && rank.standing.is_some_and(|standing| for_dns.serves(standing));
             let is_outdated = |known: &&Arc<ListedInstance>| known.detail.instance.served != is_served || known.only_in_dns != only_in_dns;
-            let outdated = || self.listed.get(key).filter(is_outdated).map(|known| (**known).clone());
+            let outdated = || self.listed.get(key).or_else(|| self.with_down.get(key)).filter(is_outdated).map(|known| (**known).clone());
             let Some(mut listed) = added.remove(key).or_else(outdated) else { continue };
             listed.only_in_dns = only_in_dns;
+            listed.kept = is_served && rank.is_kept && rank.standing.is_some_and(Standing::passes);
             Arc::make_mut(&mut listed.detail).instance.served = is_served;
             Arc::make_mut(&mut listed.detail).reason = listed.reason();
-            self.instances.insert(key.clone(), Arc::clone(&listed.detail));
             let listed = Arc::new(listed);
             // A voter that is down stays a member, so both lists have its entries of the registry.
-            if self.with_down.get(key).is_none_or(|known| known.down_since_ms.is_none()) {
+            if rank.is_kept || self.with_down.get(key).is_none_or(|known| known.down_since_ms.is_none()) {
                 self.with_down.insert(key.clone(), Arc::clone(&listed));
             }
-            self.listed.insert(key.clone(), listed);
+            if is_served || listed.down_since_ms.is_none() {
+                self.instances.insert(key.clone(), Arc::clone(&listed.detail));
+                self.listed.insert(key.clone(), listed);
+            } else {
+                self.instances.remove(key);
+                self.listed.remove(key);
+            }
         }
+    }
+
+    /// The services of which clients get an instance on a silent host, if only at the DNS name of a tag.
+    pub(crate) fn services_on_silent_hosts(&self) -> BTreeSet<&str> {
+        let silent = self.ranks.iter().filter(|(_, rank)| rank.standing == Some(Standing::Silent));
+        let mut tags_by_service = BTreeMap::<&str, BTreeSet<&String>>::new();
+        let mut services = BTreeSet::new();
+        for listed in silent.filter_map(|(key, _)| self.with_down.get(key)) {
+            let instance = &listed.detail.instance;
+            if instance.served {
+                services.insert(instance.name.as_str());
+            } else {
+                tags_by_service.entry(&instance.name).or_default().extend(&instance.tags);
+            }
+        }
+        tags_by_service.retain(|service, tags| tags.iter().any(|tag| self.tally_of_tag(service, tag).serves(Standing::Silent)));
+        services.extend(tags_by_service.into_keys());
+        services
+    }
+
+    fn tally_of_tag(&self, service: &str, tag: &String) -> Tally {
+        let tagged = self.with_down.range(keys_of(service)).filter(|(_, listed)| listed.detail.instance.tags.contains(tag));
+        tagged.filter_map(|(key, _)| self.ranks.get(key)?.standing).collect()
     }
 }
 
@@ -265,6 +295,9 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
     nodes.extend(keys(before.members(), after.members()).chain(keys(before.raft_members(), after.raft_members())));
     nodes.extend(keys(before.absent_by_id(), after.absent_by_id()).chain(keys(old.last_configs(), new.last_configs())));
     nodes.extend(keys(before.restarting(), after.restarting()));
+    if let Some(trials) = PortTrials::of(new) {
+        nodes.extend(trials.changed_hosts(PortTrials::of(old), new));
+    }
     for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
         nodes.extend(neighborhood.iter().flat_map(|neighborhood| neighborhood.members.iter()));
     }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_sections::catalog::{Distance, Readiness};
+use hivemind_sections::catalog::Distance;
+use hivemind_sections::internal::{Standing, Tally};
 use hivemind_types::ids::NodeId;
 use imbl::OrdMap;
 
@@ -66,16 +67,16 @@ impl TypeSet {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Contribution {
     pub(crate) contributor: Contributor,
-    pub(crate) readiness: Readiness,
+    pub(crate) standing: Standing,
     pub(crate) distance: Distance,
     pub(crate) types: TypeSet,
     pub(crate) records: Arc<[Record]>,
 }
 
 impl Contribution {
-    pub(crate) fn new(contributor: Contributor, readiness: Readiness, records: Arc<[Record]>) -> Self {
+    pub(crate) fn new(contributor: Contributor, standing: Standing, records: Arc<[Record]>) -> Self {
         let types = records.iter().fold(TypeSet::default(), |types, record| types.union(TypeSet::of_type(record.rtype)));
-        Contribution { contributor, readiness, distance: Distance::default(), types, records }
+        Contribution { contributor, standing, distance: Distance::default(), types, records }
     }
 
     /// The target of the CNAME, if there is one.
@@ -88,7 +89,15 @@ impl Contribution {
 
     /// Whether the records belong to a service instance.
     pub(crate) fn is_instance(&self) -> bool {
-        matches!(self.contributor.source, RecordSource::Service | RecordSource::FailingService)
+        matches!(self.contributor.source, RecordSource::Service(_) | RecordSource::KeptService(_))
+    }
+
+    /// The number of instances that the records stand for. The name of an address has no SRV record.
+    fn instance_count(&self) -> u32 {
+        if !self.is_instance() {
+            return 0;
+        }
+        self.records.iter().filter(|record| record.rtype == Rtype::SRV).count().max(1) as u32
     }
 }
 
@@ -98,8 +107,7 @@ pub(crate) struct Contributions {
     storage: Storage,
     /// The number of contributions with each bit of [`TypeSet`].
     count_by_type: [u32; TypeSet::BITS],
-    /// The number of service instances with each [`Readiness`].
-    instances: [u32; 3],
+    instances: Tally,
     /// The number of contributions from other sites.
     distant: u32,
 }
@@ -124,7 +132,7 @@ impl Contributions {
     pub(crate) fn put(&mut self, contribution: Contribution) {
         self.remove(contribution.contributor);
         contribution.types.bits().for_each(|bit| self.count_by_type[bit] += 1);
-        self.instances[contribution.readiness as usize] += u32::from(contribution.is_instance());
+        self.instances.add(contribution.standing, contribution.instance_count());
         self.distant += u32::from(contribution.distance.rank() > 0);
         match &mut self.storage {
             Storage::Sorted(sorted) => {
@@ -149,7 +157,7 @@ impl Contributions {
         };
         if let Some(contribution) = removed {
             contribution.types.bits().for_each(|bit| self.count_by_type[bit] -= 1);
-            self.instances[contribution.readiness as usize] -= u32::from(contribution.is_instance());
+            self.instances.remove(contribution.standing, contribution.instance_count());
             self.distant -= u32::from(contribution.distance.rank() > 0);
         }
         if let Storage::Map(map) = &self.storage
@@ -177,13 +185,9 @@ impl Contributions {
         self.distant > 0
     }
 
-    /// The best readiness of a service instance. Others are omitted from answers.
-    pub(crate) fn best_readiness(&self) -> Readiness {
-        match self.instances {
-            [0, 0, _] => Readiness::Down,
-            [0, ..] => Readiness::Doubtful,
-            [..] => Readiness::Ready,
-        }
+    /// Whether answers have the service instances with this standing.
+    pub(crate) fn serves(&self, standing: Standing) -> bool {
+        self.instances.serves(standing)
     }
 
     /// The record types of all contributions.
@@ -210,23 +214,24 @@ mod tests {
 
     use super::*;
 
-    fn contribution(number: u64, kind: u8, readiness: u8) -> Contribution {
-        let readiness = [Readiness::Ready, Readiness::Doubtful, Readiness::Down][usize::from(readiness)];
+    fn contribution(number: u64, kind: u8, standing: u8) -> Contribution {
+        let standing = [Standing::Healthy, Standing::Doubtful, Standing::Down][usize::from(standing)];
         let contributor = Contributor {
-            source: [RecordSource::Host, RecordSource::Service, RecordSource::FailingService, RecordSource::Dns][usize::from(kind / 4 % 4)],
+            source: [RecordSource::Host, RecordSource::Service(standing), RecordSource::KeptService(standing), RecordSource::Dns]
+                [usize::from(kind / 4 % 4)],
             joined: 100 - number,
             node: NodeId::new(1, number),
         };
         let rtype = [Rtype::A, Rtype::SRV, Rtype::CNAME, Rtype::TXT][usize::from(kind % 4)];
-        Contribution::new(contributor, readiness, Arc::from([Record::new(rtype, 5, [kind])]))
+        Contribution::new(contributor, standing, Arc::from([Record::new(rtype, 5, [kind])]))
     }
 
     proptest! {
         #[test]
         fn the_order_of_changes_does_not_matter(changes in vec((0..60u64, any::<u8>(), 0..3u8, 0..3u8), 0..200)) {
             let (mut contributions, mut model) = (Contributions::default(), BTreeMap::new());
-            for (number, kind, readiness, change) in changes {
-                let contribution = contribution(number, kind, readiness);
+            for (number, kind, standing, change) in changes {
+                let contribution = contribution(number, kind, standing);
                 if change == 0 {
                     contributions.remove(contribution.contributor);
                     model.remove(&contribution.contributor);
@@ -242,8 +247,7 @@ mod tests {
             assert_eq!(contributions.first(), model.values().next());
             assert_eq!(contributions.has_cname(), model.values().any(|contribution| contribution.cname().is_some()));
             let instances = model.values().filter(|contribution| contribution.is_instance());
-            let best = instances.map(|contribution| contribution.readiness).min();
-            assert_eq!(contributions.best_readiness(), best.unwrap_or(Readiness::Down));
+            assert_eq!(contributions.instances, instances.map(|contribution| contribution.standing).collect());
         }
     }
 }

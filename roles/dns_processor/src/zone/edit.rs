@@ -4,11 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_sections::catalog::{Distance, Readiness};
+use hivemind_sections::internal::Standing;
 use hivemind_types::ids::NodeId;
+use hivemind_types::view::View;
 
 use super::contributions::{Contribution, Contributor};
 use super::host_entry::HostEntry;
 use super::member_records::{self, NameRecords, RecordSource};
+use super::silent_entry::SilentEntry;
 use super::{HostContext, NameServer, PublishedHost, Zone, primary_of};
 use crate::dns_name::NameKey;
 
@@ -72,6 +75,46 @@ impl ZoneEdit {
         };
     }
 
+    /// Sets the instances that are kept on a host, if it is silent in this view.
+    pub(crate) fn set_kept_instances(&mut self, view: &View, node: NodeId) {
+        let new = SilentEntry::of(&self.zone.settings, view, node).map(Arc::new);
+        let old = self.zone.silent_hosts.get(&node).cloned();
+        if new == old {
+            return;
+        }
+        self.set_silent_names(node, false);
+        self.replace_records(node, old.as_deref().map(MemberRecords::of_kept), new.as_deref().map(MemberRecords::of_kept));
+        self.changed_names.extend(new.iter().flat_map(|host| &host.instances).map(|records| records.key.clone()));
+        match new {
+            Some(host) => self.zone.silent_hosts.insert(node, host),
+            None => self.zone.silent_hosts.remove(&node),
+        };
+    }
+
+    /// A silent host has its own names exactly while clients get one of its instances. That also depends on the other hosts.
+    fn update_silent_names(&mut self) {
+        if self.zone.silent_hosts.is_empty() {
+            return;
+        }
+        let changed = self.changed_names.iter().filter_map(|key| self.zone.names.get(key));
+        let nodes: BTreeSet<NodeId> = changed.flat_map(|entry| entry.silent_hosts()).collect();
+        for node in nodes {
+            let serves = |kept: &NameRecords| self.zone.names.get(&kept.key).is_some_and(|entry| entry.serves_kept(kept.source));
+            let is_served = self.zone.silent_hosts.get(&node).is_some_and(|host| host.instances.iter().any(serves));
+            self.set_silent_names(node, is_served);
+        }
+    }
+
+    fn set_silent_names(&mut self, node: NodeId, is_served: bool) {
+        let Some(host) = self.zone.silent_hosts.get(&node).cloned() else { return };
+        let names = MemberRecords { names: &host.own_names, ..MemberRecords::of_kept(&host) };
+        if is_served && self.zone.served_silent_hosts.insert(node).is_none() {
+            self.replace_records(node, None, Some(names));
+        } else if !is_served && self.zone.served_silent_hosts.remove(&node).is_some() {
+            self.replace_records(node, Some(names), None);
+        }
+    }
+
     /// Sets a name server. `None` removes it.
     pub fn set_server(&mut self, node: NodeId, server: Option<NameServer>) {
         let old = self.zone.servers.get(&node).cloned();
@@ -104,7 +147,8 @@ impl ZoneEdit {
     }
 
     /// Returns the new zone.
-    pub fn finish(self) -> Zone {
+    pub fn finish(mut self) -> Zone {
+        self.update_silent_names();
         let ZoneEdit { mut zone, changed_names } = self;
         for key in changed_names {
             let Some(entry) = zone.names.get_mut(&key) else { continue };
@@ -140,7 +184,7 @@ impl ZoneEdit {
         if let Some(after) = after {
             for new in after.names.iter().filter(|new| !before.is_some_and(|before| before.contains(&after, new))) {
                 let entry = self.zone.names.entry(new.key.clone()).or_default();
-                let contribution = Contribution::new(after.contributor(node, new.source), after.readiness(new.source), new.records.clone());
+                let contribution = Contribution::new(after.contributor(node, new.source), after.standing(new.source), new.records.clone());
                 Arc::make_mut(entry).put(Contribution { distance: after.distance.clone(), ..contribution });
                 self.changed_names.insert(new.key.clone());
             }
@@ -163,22 +207,27 @@ impl<'a> MemberRecords<'a> {
         MemberRecords { joined: host.joined, readiness: host.readiness, distance: &host.distance, names: &host.name_records }
     }
 
+    fn of_kept(host: &'a SilentEntry) -> Self {
+        MemberRecords { joined: host.joined, readiness: Readiness::Down, distance: &host.distance, names: &host.instances }
+    }
+
     fn contributor(&self, node: NodeId, source: RecordSource) -> Contributor {
         Contributor { source, joined: self.joined, node }
     }
 
-    /// The readiness of records from this source. The names of the host itself do not depend on its state.
-    fn readiness(&self, source: RecordSource) -> Readiness {
+    /// The standing of records from this source. The names of the host itself do not depend on its state.
+    fn standing(&self, source: RecordSource) -> Standing {
         match source {
-            RecordSource::Service | RecordSource::Dns => self.readiness,
-            RecordSource::FailingService => self.readiness.max(Readiness::Doubtful),
-            RecordSource::NameServer | RecordSource::Host => Readiness::Ready,
+            RecordSource::Service(standing) => standing.on_host(self.readiness),
+            RecordSource::KeptService(standing) => standing,
+            RecordSource::Dns | RecordSource::SilentHost => Standing::Healthy.on_host(self.readiness),
+            RecordSource::NameServer | RecordSource::Host => Standing::Healthy,
         }
     }
 
-    /// Whether these records include the `records` of `other`, with the same priority, readiness and distance.
+    /// Whether these records include the `records` of `other`, with the same priority, standing and distance.
     fn contains(&self, other: &MemberRecords<'_>, records: &NameRecords) -> bool {
-        let same_rank = self.joined == other.joined && self.readiness(records.source) == other.readiness(records.source);
+        let same_rank = self.joined == other.joined && self.standing(records.source) == other.standing(records.source);
         let index = self.names.binary_search_by(|own| (&own.key, own.source).cmp(&(&records.key, records.source)));
         same_rank && self.distance == other.distance && index.is_ok_and(|index| self.names[index].records == records.records)
     }

@@ -52,6 +52,9 @@ impl HostEntry {
         let addresses = host.as_ref().and_then(|body| HostSection::decode(body).ok()).unwrap_or_default().addresses;
         let (service, services) = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, Ok).unzip();
         let mut services: HostServices = services.unwrap_or_default();
+        if context.has_old_results {
+            services.outdate_results();
+        }
         services.add_from_registry(context.registered);
         if let Some(node) = &context.outside_node {
             services.host_checks.clone_from(&node.checks);

@@ -26,6 +26,8 @@ pub struct PublishedHost {
 #[derive(Debug, Default)]
 pub(crate) struct HostContext {
     pub(crate) placement: Placement,
+    /// Whether it has joined again, maybe after a crash, and its new config has not arrived yet.
+    pub(crate) has_old_results: bool,
     /// The services that programs have registered for it.
     pub(crate) registered: Vec<ServiceEntry>,
     /// Its name and checks, if it is outside the cluster and has these.

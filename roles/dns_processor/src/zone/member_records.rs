@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::{OutsideNode, Placement, names};
+use hivemind_sections::internal::Standing;
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, dns_names};
 use hivemind_types::ids::{NodeId, NodeName};
 
@@ -23,12 +24,14 @@ pub(crate) enum RecordSource {
     NameServer,
     /// The addresses of the member.
     Host,
-    /// A service instance.
-    Service,
-    /// A service instance whose health check fails.
-    FailingService,
+    /// A service instance, with the standing that it has while its host is heard.
+    Service(Standing),
+    /// An instance that is kept on a silent host.
+    KeptService(Standing),
     /// A record in the `dns` section.
     Dns,
+    /// A name that leads to the instances of a silent host.
+    SilentHost,
 }
 
 /// The records of one member at one name from one source.

@@ -16,6 +16,7 @@ mod reverse_names;
 mod rrset;
 mod service_records;
 mod settings;
+mod silent_entry;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::dns_name::{DnsName, NameKey};
 use host_entry::HostEntry;
+use silent_entry::SilentEntry;
 
 pub use edit::ZoneEdit;
 pub(crate) use input::HostContext;
@@ -47,6 +49,9 @@ pub struct Zone {
     /// The primary name server in the SOA records.
     primary: DnsName,
     hosts: OrdMap<NodeId, Arc<HostEntry>>,
+    silent_hosts: OrdMap<NodeId, Arc<SilentEntry>>,
+    /// Those of them with an instance in any answer.
+    served_silent_hosts: OrdSet<NodeId>,
     /// The host with each name. A host that joins again with a new id inherits its last valid sections.
     node_by_name: OrdMap<NodeName, NodeId>,
     /// Last valid sections from before a restart, of hosts whose config has not arrived yet.
@@ -76,6 +81,8 @@ impl Zone {
             seqs: 0,
             primary,
             hosts: OrdMap::new(),
+            silent_hosts: OrdMap::new(),
+            served_silent_hosts: OrdSet::new(),
             node_by_name: OrdMap::new(),
             restored_hosts: OrdMap::new(),
             servers: OrdMap::new(),
@@ -172,7 +179,7 @@ impl Zone {
 
     /// The ids of all hosts and name servers in the zone.
     pub(crate) fn members(&self) -> impl Iterator<Item = NodeId> {
-        self.hosts.keys().chain(self.servers.keys()).copied()
+        self.hosts.keys().chain(self.silent_hosts.keys()).chain(self.servers.keys()).copied()
     }
 
     /// The hosts that a zone of Consul lists as voters.

@@ -36,6 +36,18 @@ impl NameEntry {
         self.contributions.remove(contributor);
     }
 
+    /// The silent hosts that have kept instances at this name.
+    pub(crate) fn silent_hosts(&self) -> impl Iterator<Item = NodeId> {
+        let contributors = self.contributions.iter().map(|contribution| contribution.contributor);
+        contributors.filter(|contributor| matches!(contributor.source, RecordSource::KeptService(_))).map(|contributor| contributor.node)
+    }
+
+    /// Whether this is a name of a service, and answers have its kept instances from this source.
+    pub(crate) fn serves_kept(&self, source: RecordSource) -> bool {
+        let has_instances = TypeSet::of_type(Rtype::SRV).is_subset_of(self.contributions.types());
+        has_instances && matches!(source, RecordSource::KeptService(standing) if self.contributions.serves(standing))
+    }
+
     /// Whether there are no contributions.
     pub(crate) fn is_empty(&self) -> bool {
         self.contributions.first().is_none()
@@ -56,19 +68,20 @@ impl NameEntry {
             |other: &&Contribution| exclusive_cname(other) != cname || !(owners.is_empty() || owners.contains(&other.contributor.node));
         // An instance meets a host only at the name of their common address, where both have the same record.
         let losers = self.contributions.iter().filter(has_conflict).filter(|other| !other.is_instance());
+        let losers = losers.filter(|other| other.contributor.source != RecordSource::SilentHost);
         let conflicts = match self.contributions.has_cname() || !owners.is_empty() {
             true => losers.map(|other| (other.contributor.node, winner)).collect(),
             false => Box::default(),
         };
-        let best = self.contributions.best_readiness();
-        let is_active =
-            |contribution: &&Contribution| !has_conflict(contribution) && (contribution.readiness == best || !contribution.is_instance());
+        let is_active = |contribution: &&Contribution| {
+            !has_conflict(contribution) && (self.contributions.serves(contribution.standing) || !contribution.is_instance())
+        };
         let active = || self.contributions.iter().filter(is_active);
         // The addresses of several hosts at one name are alternatives, like the instances of a service. Other records are not.
         let best_addresses = [Rtype::A, Rtype::AAAA].map(|rtype| {
             let with_type =
                 active().take_while(|other| !other.is_instance()).filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
-            (rtype, with_type.map(|other| other.readiness).min())
+            (rtype, with_type.map(|other| other.standing).min())
         });
         let uses_host_names = self.contributions.has_cname() && !has_address(active());
         let is_used = |contribution: &Contribution, record: &Record| {
@@ -76,7 +89,7 @@ impl NameEntry {
                 return uses_host_names;
             }
             !owners.is_empty()
-                || best_addresses.iter().all(|(of, best)| *of != record.rtype || best.is_none_or(|best| contribution.readiness == best))
+                || best_addresses.iter().all(|(of, best)| *of != record.rtype || best.is_none_or(|best| contribution.standing == best))
         };
         let builders = collect_records(active(), self.contributions.types(), is_used);
         self.oversized = builders.iter().any(RrSetBuilder::is_full);

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::names::ServiceNames;
-use hivemind_sections::catalog::{CatalogHost, CatalogInstance, Readiness, name_of_address};
+use hivemind_sections::catalog::{CatalogHost, CatalogInstance, name_of_address};
+use hivemind_sections::internal::Standing;
 
 use super::member_records::{RecordSource, RecordsByName, outside_name};
 use super::rrset::{Record, address_record};
@@ -13,21 +14,35 @@ use crate::dns_name::{DnsName, NameKey};
 
 /// The records of a host that is up, and has the DNS name `host_name`.
 pub(super) fn service_records(settings: &ZoneSettings, host_name: &DnsName, host: &CatalogHost) -> RecordsByName {
+    let instances = host.instances().filter_map(|instance| Some((RecordSource::Service(Standing::of(&instance)?), instance)));
+    let mut records = instance_records(settings, host_name, host, instances);
+    // Another instance on this host passes its checks. That is the better one, also while the host restarts.
+    let healthy = RecordSource::Service(Standing::Healthy);
+    let passing: Vec<NameKey> = records.keys().filter(|(_, source)| *source == healthy).map(|(key, _)| key.clone()).collect();
+    for key in passing {
+        records.remove(&(key.clone(), RecordSource::Service(Standing::Unconfirmed)));
+        records.remove(&(key, RecordSource::Service(Standing::Doubtful)));
+    }
+    records
+}
+
+/// The records of some instances of a host. Each instance has one SRV record at each name of its service.
+pub(super) fn instance_records<'a>(
+    settings: &ZoneSettings,
+    host_name: &DnsName,
+    host: &CatalogHost,
+    instances: impl Iterator<Item = (RecordSource, CatalogInstance<'a>)>,
+) -> RecordsByName {
     let mut records = RecordsByName::new();
     // Several instances with one target, such as the ports of a service, add its addresses to a name only once.
     let mut added = BTreeSet::new();
-    for instance in host.instances() {
-        let source = match instance.readiness {
-            Some(Readiness::Ready) => RecordSource::Service,
-            Some(Readiness::Doubtful | Readiness::Down) => RecordSource::FailingService,
-            None => continue,
-        };
+    for (source, instance) in instances {
         let Some(target) = target_of(settings, host_name, host, &instance) else { continue };
         let mut addresses: Vec<Record> = instance.addresses.iter().map(|address| address_record(settings.ttl, *address)).collect();
         if instance.host_name.is_some() {
             addresses.push(Record::new(Rtype::CNAME, settings.ttl, target.wire()));
         } else if target != *host_name {
-            records.insert((target.key(), RecordSource::Service), addresses.clone());
+            records.insert((target.key(), source), addresses.clone());
         }
         let entry = instance.entry;
         let srv = Record::srv(settings.ttl, 1, entry.valid_weight(), entry.port, &target);
@@ -40,11 +55,6 @@ pub(super) fn service_records(settings: &ZoneSettings, host_name: &DnsName, host
             }
             at_name.push(srv.clone());
         }
-    }
-    // Another instance on this host passes its checks. That is the better one, also while the host restarts.
-    let passing: Vec<NameKey> = records.keys().filter(|(_, source)| *source == RecordSource::Service).map(|(key, _)| key.clone()).collect();
-    for key in passing {
-        records.remove(&(key, RecordSource::FailingService));
     }
     records
 }

@@ -1,9 +1,9 @@
 //! The services of one source, with their checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::catalog::{CheckKey, CheckSpec, CheckState, HostServices, ServiceEntry, ServiceKey};
-use hivemind_sections::{Health, HealthStatus};
+use hivemind_sections::catalog::{CheckKey, CheckSpec, CheckState, HostServices, Probe, ServiceEntry, ServiceKey};
+use hivemind_sections::{Health, HealthStatus, Url};
 
 /// Instances without their drains and results, and the checks that the host runs for them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,7 +32,23 @@ impl ServiceDefinitions {
         for entry in &mut services.entries {
             entry.checks = states.remove(&Some(entry.key())).unwrap_or_default();
         }
+        services.unchecked_ports = self.unchecked_ports();
         services
+    }
+
+    /// See [`HostServices::unchecked_ports`].
+    fn unchecked_ports(&self) -> BTreeSet<u16> {
+        let mut checked: BTreeMap<&ServiceKey, Vec<u16>> = BTreeMap::new();
+        for (key, check) in &self.checks {
+            if let Some(service) = &key.service
+                && let Probe::Url(probe) = &check.probe
+            {
+                let url = Url::split(&probe.url);
+                checked.entry(service).or_default().extend(url.port().ok().flatten().or(url.default_port()));
+            }
+        }
+        let is_unchecked = |entry: &&ServiceEntry| checked.get(&entry.key()).is_some_and(|ports| !ports.contains(&entry.port));
+        self.entries.iter().filter(is_unchecked).map(|entry| entry.port).collect()
     }
 
     /// The services before any check has run. This is enough to compare them with the limits.

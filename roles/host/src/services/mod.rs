@@ -42,6 +42,8 @@ pub(crate) struct OwnServices {
     last_stop: LastStopFile,
     /// The labels that the node has sent last.
     pub(crate) labels: Vec<String>,
+    pub(crate) is_ephemeral: bool,
+    pub(crate) is_shutting_down: bool,
     pub(crate) registered_file: RegisteredFile,
     /// The services of the host files. `None` while these have never been valid.
     in_files: Option<ServiceDefinitions>,
@@ -66,6 +68,8 @@ impl OwnServices {
             store,
             last_stop: LastStopFile::new(data_dir),
             labels: Vec::new(),
+            is_ephemeral: false,
+            is_shutting_down: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
             registrations,
@@ -130,6 +134,8 @@ impl OwnServices {
     pub(crate) fn next_to_publish(&mut self, published: Option<&HostServices>) -> Option<HostServices> {
         let mut services = self.registrations.with_drains(self.checks.to_publish(&self.all(), published)?);
         services.labels.clone_from(&self.labels);
+        services.is_ephemeral = self.is_ephemeral;
+        services.is_shutting_down = self.is_shutting_down;
         self.checks.hold_back(&mut services);
         Some(services)
     }

@@ -48,6 +48,12 @@ struct PlainSection {
     rollout_drains: BTreeSet<String>,
     #[serde(skip_serializing_if = "is_default")]
     labels: Vec<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    unchecked_ports: BTreeSet<u16>,
+    #[serde(skip_serializing_if = "is_default")]
+    is_ephemeral: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    is_shutting_down: bool,
     /// The instances about which the other fields cannot say all, by their positions in `services` and then `instances`.
     #[serde(skip_serializing_if = "is_default")]
     model: Vec<(usize, ServiceEntry)>,
@@ -67,6 +73,9 @@ impl PlainSection {
             registry_drains: host.registry_drains.clone(),
             rollout_drains: host.rollout_drains.clone(),
             labels: host.labels.clone(),
+            unchecked_ports: host.unchecked_ports.clone(),
+            is_ephemeral: host.is_ephemeral,
+            is_shutting_down: host.is_shutting_down,
             model: Vec::new(),
         }
     }
@@ -91,6 +100,9 @@ impl PlainSection {
         host.registry_drains = self.registry_drains;
         host.rollout_drains = self.rollout_drains;
         host.labels = self.labels;
+        host.unchecked_ports = self.unchecked_ports;
+        host.is_ephemeral = self.is_ephemeral;
+        host.is_shutting_down = self.is_shutting_down;
         for (position, entry) in self.model {
             *host.entries.get_mut(position).ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? = entry;
         }

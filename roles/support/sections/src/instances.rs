@@ -1,7 +1,7 @@
 //! Decides which instances of a service clients should use. All roles that send clients to services share these rules, so that DNS servers,
 //! reverse proxies and programs always agree.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::catalog::{CatalogHost, CatalogInstance, Distance, Readiness, Viewpoint, names, nearest};
+use crate::catalog::{CatalogHost, CatalogInstance, Distance, Viewpoint, names, nearest};
+use crate::internal::{SilentHost, Standing, Tally};
 
 /// One instance of a service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -43,8 +44,8 @@ pub struct ServiceInstance {
     pub other_addresses: Vec<IpAddr>,
 }
 
-/// The instances on one host, with their readiness.
-type HostInstances = Arc<[(Readiness, ServiceInstance)]>;
+/// The instances on one host, with their standings.
+type HostInstances = Arc<[(Standing, ServiceInstance)]>;
 
 /// The service instances of the whole cluster. Cheap to clone; an update only reads the hosts that changed.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -58,7 +59,7 @@ impl ServiceInstances {
     /// The instances on all hosts of a view.
     pub fn new(view: &View) -> Self {
         let mut instances = ServiceInstances::default();
-        CatalogHost::ids(view).for_each(|node| instances.update_host(view, node));
+        CatalogHost::ids(view).chain(view.last_configs().keys().copied()).for_each(|node| instances.update_host(view, node));
         instances
     }
 
@@ -115,19 +116,12 @@ impl ServiceInstances {
     /// The instances of a service that clients should use if they can only use those that `is_usable` accepts, sorted by host. `is_usable`
     /// sees each instance of the service once.
     pub fn served_among(&self, service: &str, mut is_usable: impl FnMut(&ServiceInstance) -> bool) -> Vec<&ServiceInstance> {
-        let (mut best, mut served) = (Readiness::Down, Vec::new());
         let service = names::label(service);
         let hosts = self.services.get(&service).into_iter().flat_map(OrdMap::values);
-        for (readiness, instance) in hosts.flat_map(|instances| instances.iter()) {
-            if instance.service != service || !is_usable(instance) || *readiness > best {
-                continue;
-            }
-            if *readiness < best {
-                best = *readiness;
-                served.clear();
-            }
-            served.push(instance);
-        }
+        let on_hosts = hosts.flat_map(|instances| instances.iter());
+        let usable: Vec<_> = on_hosts.filter(|(_, instance)| instance.service == service && is_usable(instance)).collect();
+        let tally: Tally = usable.iter().map(|(standing, _)| *standing).collect();
+        let mut served: Vec<_> = usable.into_iter().filter(|(standing, _)| tally.serves(*standing)).map(|(_, instance)| instance).collect();
         served.sort();
         served
     }
@@ -135,22 +129,33 @@ impl ServiceInstances {
 
 /// Empty if the host has no address, or if clients never get its services.
 fn host_instances(view: &View, node: NodeId) -> HostInstances {
-    let Some(host) = CatalogHost::of(view, node) else { return HostInstances::default() };
-    let reachable = |CatalogInstance { entry, id, addresses, readiness, .. }| {
-        let instance = ServiceInstance {
-            service: entry.label(),
-            host: host.name.clone(),
-            address: SocketAddr::new(*addresses.first()?, entry.port),
-            tags: entry.label_tags(),
-            weight: entry.valid_weight(),
-            id,
-            all_tags: entry.tags.clone(),
-            meta: entry.meta.clone(),
-            site: host.placement.site.clone(),
-            distance: host.placement.distance.clone(),
-            other_addresses: addresses[1..].to_vec(),
-        };
-        Some((readiness?, instance))
-    };
-    host.instances().filter(|instance| instance.entry.port != 0).filter_map(reachable).collect()
+    let mut instances = Vec::new();
+    if let Some(silent) = SilentHost::of(view.into(), node) {
+        let kept = silent.kept(view).into_iter();
+        instances.extend(kept.filter_map(|(standing, instance)| Some((standing, with_address(&silent.last_heard, instance)?))));
+    }
+    if let Some(host) = CatalogHost::of(view, node) {
+        let kept: BTreeSet<String> = instances.iter().map(|(_, instance)| instance.id.clone()).collect();
+        let others = host.instances().filter(|instance| instance.entry.port != 0 && !kept.contains(&instance.id));
+        instances.extend(others.filter_map(|instance| Some((Standing::of(&instance)?, with_address(&host, instance)?))));
+    }
+    instances.into()
+}
+
+/// `None` if the instance has no IP address.
+fn with_address(host: &CatalogHost, instance: CatalogInstance<'_>) -> Option<ServiceInstance> {
+    let CatalogInstance { entry, id, addresses, .. } = instance;
+    Some(ServiceInstance {
+        service: entry.label(),
+        host: host.name.clone(),
+        address: SocketAddr::new(*addresses.first()?, entry.port),
+        tags: entry.label_tags(),
+        weight: entry.valid_weight(),
+        id,
+        all_tags: entry.tags.clone(),
+        meta: entry.meta.clone(),
+        site: host.placement.site.clone(),
+        distance: host.placement.distance.clone(),
+        other_addresses: addresses[1..].to_vec(),
+    })
 }

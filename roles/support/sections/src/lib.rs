@@ -18,6 +18,8 @@ pub mod dns_names;
 mod encoding;
 mod http_routes;
 mod instances;
+#[doc(hidden)]
+pub mod internal;
 pub mod limits;
 mod proxy_handle;
 mod publishers;

@@ -95,6 +95,10 @@ pub struct ChangeRequest {
     pub needs_released_format: bool,
     /// New [labels](HostServices::labels) of the host. The node sends these from its settings, so the host does not store them.
     pub labels: Option<Vec<String>>,
+    /// Sets [`HostServices::is_ephemeral`] until the node stops.
+    pub is_ephemeral: bool,
+    /// Sets [`HostServices::is_shutting_down`] until the node stops.
+    pub is_shutting_down: bool,
 }
 
 impl ChangeRequest {

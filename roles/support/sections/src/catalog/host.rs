@@ -9,15 +9,16 @@ use hivemind_types::view::{Availability, View};
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 
+use super::choice::Standing;
 use super::entry::ServiceEntry;
 use super::host_services::HostServices;
 use super::placement::{Placement, Viewpoint, is_absent};
 use super::registry_host::{OutsideNode, RegistryHost};
-use crate::{Health, HealthStatus, HostSection, Section as _, SectionError, Service, WhenAllFail};
+use crate::{Health, HostSection, Section as _, SectionError, Service};
 
-/// How suitable an instance of a service is. Clients get the most suitable ones that exist, and no others.
+/// How suitable an instance of a service is, by its check and the state of its host.
 ///
-/// So a service never disappears because its health check is wrong, or because its last host is not reachable from here.
+/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also knows those that flap, and the ports of silent hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Readiness {
     /// The host is up, and the health check does not fail.
@@ -41,16 +42,8 @@ impl Readiness {
 
     /// The readiness of a service on a host with this readiness. `None` if clients never get it.
     pub fn of_service(self, service: &Service) -> Option<Self> {
-        self.of_entry(&service.clone().into(), service.health.as_ref())
-    }
-
-    fn of_entry(self, entry: &ServiceEntry, health: Option<&Health>) -> Option<Self> {
-        match health.is_some_and(|health| health.status == HealthStatus::Failing) {
-            _ if entry.drain.is_some() => None,
-            true if entry.when_all_fail == WhenAllFail::Empty => None,
-            true => Some(self.max(Readiness::Doubtful)),
-            false => Some(self),
-        }
+        let standing = Standing::of_entry(&HostServices::default(), &service.clone().into())?;
+        Some(standing.on_host(self).readiness())
     }
 }
 
@@ -93,6 +86,7 @@ pub struct CatalogInstance<'a> {
     pub health: Option<Health>,
     /// `None` if clients never get it.
     pub readiness: Option<Readiness>,
+    pub(super) standing: Option<Standing>,
 }
 
 impl CatalogHost {
@@ -145,15 +139,21 @@ impl CatalogHost {
     pub fn last_seen_from(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         let view = viewpoint.view();
         let member = view.cluster_state.absent_by_id().get(&node).filter(|_| is_absent(view, node)).map(|host| &host.member)?;
+        Some(CatalogHost { readiness: None, ..Self::last_heard(viewpoint, member, view.last_configs().get(&node))? })
+    }
+
+    /// A host with its last config, as if it were up.
+    pub(super) fn last_heard(viewpoint: Viewpoint<'_>, member: &MemberInfo, config: Option<&Arc<SignedConfig>>) -> Option<Self> {
+        let view = viewpoint.view();
+        let node = member.node;
         let placement = viewpoint.placement_of(member);
-        let config = view.last_configs().get(&node);
         let mut addresses = published_addresses(config);
         if addresses.is_empty() && view.registered.contains_key(&node) {
             addresses = peer_addresses(member);
         }
         Self::with_config(config, |mut services| {
             services.add_from_registry(RegistryHost::of(view, node).unwrap_or_default().entries);
-            Some(CatalogHost { readiness: None, placement, ..Self::new(member.name.clone(), addresses, services) })
+            Some(CatalogHost { placement, ..Self::new(member.name.clone(), addresses, services) })
         })
     }
 
@@ -244,10 +244,14 @@ impl CatalogHost {
             let host_name = entry.host_name().filter(|_| addresses.is_empty());
             let withheld_addresses = addresses.extract_if(.., |address| self.placement.withholds(*address)).collect();
             let health = Health::worst(self.services.checks_of(entry).map(|(_, check)| check));
-            let readiness = self.readiness.and_then(|host| host.of_entry(entry, health.as_ref()));
-            let mut instance = CatalogInstance { entry, id, addresses, withheld_addresses, host_name, health, readiness };
-            if instance.is_withheld() || self.placement.is_out_of_reach {
-                instance.readiness = None;
+            let mut instance =
+                CatalogInstance { entry, id, addresses, withheld_addresses, host_name, health, readiness: None, standing: None };
+            if let Some(host) = self.readiness
+                && !instance.is_withheld()
+                && !self.placement.is_out_of_reach
+            {
+                instance.standing = Standing::of_entry(&self.services, entry).map(|standing| standing.on_host(host));
+                instance.readiness = instance.standing.map(Standing::readiness);
             }
             instance
         })

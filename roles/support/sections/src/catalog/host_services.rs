@@ -29,6 +29,15 @@ pub struct HostServices {
     /// The labels in the settings of the host: `edge`, `rack=a7`.
     #[serde(skip_serializing_if = "is_default")]
     pub labels: Vec<String>,
+    /// The ports of the instances whose HTTP, gRPC or TCP checks all connect to other ports.
+    #[serde(skip_serializing_if = "is_default")]
+    pub unchecked_ports: BTreeSet<u16>,
+    /// Whether the host is ephemeral. Clients do not keep its instances if it falls silent.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_ephemeral: bool,
+    /// Whether the machine shuts down. Clients do not keep its instances when its daemon stops.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_shutting_down: bool,
 }
 
 impl HostServices {
@@ -74,6 +83,12 @@ impl HostServices {
             let worst = statuses.max_by_key(|status| *status as u8);
             self.entries[position].awaits_check |= worst.is_some_and(|status| status != HealthStatus::Failing);
         }
+    }
+
+    /// Whether an HTTP, gRPC or TCP check of an instance connects to its port.
+    pub(super) fn checks_port_of(&self, entry: &ServiceEntry) -> bool {
+        let connects = entry.checks.values().any(|check| matches!(check.kind.as_str(), "http" | "grpc" | "tcp"));
+        connects && !self.unchecked_ports.contains(&entry.port)
     }
 
     /// Adds the instances of the registry. Those with the same name and port are one, with all their tags. If the host publishes such an

@@ -7,6 +7,7 @@
 
 mod change;
 mod check;
+pub(crate) mod choice;
 mod entry;
 mod host;
 mod host_services;
@@ -14,6 +15,8 @@ pub mod names;
 mod placement;
 mod registry_host;
 mod selector;
+pub(crate) mod silent_host;
+pub(crate) mod trial_plan;
 
 pub use change::{Change, ChangeRequest, ChangeResponse, Requester, RolloutStage, ServiceRequestError, Target};
 pub use check::{CheckSpec, CheckState, Probe, Redirects, UrlProbe};

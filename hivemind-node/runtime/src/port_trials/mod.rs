@@ -1,0 +1,119 @@
+//! Tries the ports of instances whose daemons this node does not hear, and gives the results to the machine, for its view.
+//!
+//! A trial opens a TCP connection and closes it without sending anything. While all hosts are heard, there are none.
+
+mod schedule;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::machine::MachineInput;
+use hivemind_core::view::View;
+use hivemind_net::is_local_address;
+use hivemind_sections::internal::{PortState, PortTrials, TrialPlanner, is_on_loopback};
+use tokio::net::TcpSocket;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use self::schedule::{Schedule, Trial};
+use crate::handle::NodeHandle;
+
+/// The least time between two rounds. The results of a round reach the roles together.
+const ROUND: Duration = Duration::from_millis(50);
+/// The maximum number of trials that a round starts: 500 in a second.
+const MAX_PER_ROUND: usize = 25;
+/// The maximum number of sockets.
+const MAX_RUNNING: usize = 256;
+/// The kernel repeats a lost SYN after a second, so one lost packet closes no port.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The task that tries ports.
+pub(crate) struct PortProber {
+    node: NodeHandle,
+    planner: TrialPlanner,
+    schedule: Schedule,
+    sent: Option<Arc<PortTrials>>,
+}
+
+impl PortProber {
+    /// Gives the machine its first input, so that the first answers of a node already have the silent hosts in its cache.
+    pub(crate) async fn start(node: NodeHandle) -> Self {
+        let mut prober = PortProber { node, planner: TrialPlanner::default(), schedule: Schedule::default(), sent: None };
+        if let Ok(Some(view)) = prober.node.query(|machine| machine.view().cloned()).await {
+            prober.follow(&view);
+        }
+        prober.send_results().await;
+        prober
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(&mut self) {
+        // The trials of a run that has failed will never end.
+        self.planner = TrialPlanner::default();
+        self.schedule = Schedule::default();
+        let mut running = JoinSet::new();
+        let mut planned: Option<Arc<View>> = None;
+        loop {
+            if let Some(view) = self.node.view()
+                && planned.as_ref().is_none_or(|planned| !Arc::ptr_eq(planned, &view))
+            {
+                self.follow(&view);
+                planned = Some(view);
+            }
+            while let Some(ended) = running.try_join_next() {
+                // A trial is only cancelled when the runtime shuts down.
+                let Ok((trial, state)) = ended else { return };
+                self.schedule.finish(&trial, state, Instant::now());
+            }
+            let is_one_machine = planned.as_deref().is_some_and(is_on_one_machine);
+            for trial in self.schedule.advance(Instant::now(), MAX_PER_ROUND.min(MAX_RUNNING - running.len())) {
+                // Not supervised: it ends with its timeout, or with this task.
+                running.spawn(carry_out(trial, is_one_machine));
+            }
+            self.send_results().await;
+
+            tokio::select! {
+                () = sleep(ROUND) => {}
+                _ = self.node.stopped() => return,
+            }
+            let due = if running.is_empty() { self.schedule.next_due() } else { Some(Instant::now()) };
+            tokio::select! {
+                view = self.node.changed() => if view.is_none() { return },
+                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
+            }
+        }
+    }
+
+    fn follow(&mut self, view: &Arc<View>) {
+        self.schedule.follow(self.planner.plan(view), !view.condition.incomplete, Instant::now());
+    }
+
+    async fn send_results(&mut self) {
+        let results = Arc::new(self.schedule.results());
+        if self.sent.as_ref() != Some(&results) {
+            self.node.send_input(MachineInput::PortsTried(Arc::clone(&results))).await;
+            self.sent = Some(results);
+        }
+    }
+}
+
+fn is_on_one_machine(view: &View) -> bool {
+    view.cluster_state.voters().filter_map(|voter| view.member(voter)).any(is_on_loopback)
+}
+
+async fn carry_out(trial: Trial, is_one_machine: bool) -> (Trial, PortState) {
+    // In a cluster on a single machine, other addresses are only examples. They may belong to strangers.
+    let is_example = is_one_machine && !is_local_address(trial.port.ip());
+    let state = if is_example { PortState::Closed } else { connect(trial.port).await };
+    (trial, state)
+}
+
+async fn connect(port: SocketAddr) -> PortState {
+    // A lack of sockets says nothing about the other machine.
+    let Ok(socket) = (if port.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }) else { return PortState::Unknown };
+    match timeout(CONNECT_TIMEOUT, socket.connect(port)).await {
+        Ok(Ok(_)) => PortState::Open,
+        Ok(Err(_)) | Err(_) => PortState::Closed,
+    }
+}

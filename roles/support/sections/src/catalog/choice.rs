@@ -1,0 +1,140 @@
+//! Chooses among the instances of a service. DNS, nginx, lists, templates and programs all ask [`Tally::serves`].
+
+use super::entry::ServiceEntry;
+use super::host::{CatalogInstance, Readiness};
+use super::host_services::HostServices;
+use crate::{HealthStatus, WhenAllFail};
+
+/// What is known about an instance that clients may get. Better ones sort first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Standing {
+    /// It has no check, or a fresh result that does not fail. Its host is heard, or has just announced a restart and the port is open.
+    Healthy,
+    /// The same, but it has failed repeatedly.
+    Flapping,
+    /// It was healthy when its host fell silent, and its port is open.
+    Silent,
+    /// It awaits the first result of its check.
+    Unconfirmed,
+    /// Its check fails, or its host restarts.
+    Doubtful,
+    /// Its host is down.
+    Down,
+}
+
+impl Standing {
+    /// `None` if clients never get the instance.
+    pub fn of(instance: &CatalogInstance<'_>) -> Option<Self> {
+        instance.standing
+    }
+
+    /// The standing of an instance on a host that is heard.
+    pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
+        let standing = if services.awaits_check(entry) {
+            Standing::Unconfirmed
+        } else if services.checks_of(entry).any(|(_, check)| check.health.status == HealthStatus::Failing) {
+            Standing::Doubtful
+        } else if services.is_flapping(entry) {
+            Standing::Flapping
+        } else {
+            Standing::Healthy
+        };
+        let is_excluded = entry.drain.is_some() || (!standing.passes() && entry.when_all_fail == WhenAllFail::Empty);
+        (!is_excluded).then_some(standing)
+    }
+
+    /// Whether the instance is known to work.
+    pub fn passes(self) -> bool {
+        self <= Standing::Silent
+    }
+
+    /// The standing of the same instance on a host with this readiness.
+    #[must_use]
+    pub fn on_host(self, host: Readiness) -> Self {
+        match host {
+            Readiness::Ready => self,
+            Readiness::Doubtful => self.max(Standing::Doubtful),
+            Readiness::Down => Standing::Down,
+        }
+    }
+
+    pub(super) fn readiness(self) -> Readiness {
+        match self {
+            Standing::Healthy | Standing::Flapping => Readiness::Ready,
+            Standing::Unconfirmed | Standing::Doubtful => Readiness::Doubtful,
+            Standing::Silent | Standing::Down => Readiness::Down,
+        }
+    }
+}
+
+/// The number of instances with each standing, among those that a client could use.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Tally([u32; 6]);
+
+impl Tally {
+    /// Counts more instances.
+    pub fn add(&mut self, standing: Standing, count: u32) {
+        self.0[standing as usize] += count;
+    }
+
+    /// Undoes an [`add`](Self::add).
+    pub fn remove(&mut self, standing: Standing, count: u32) {
+        self.0[standing as usize] -= count;
+    }
+
+    /// Whether clients get the instances with this standing.
+    pub fn serves(&self, standing: Standing) -> bool {
+        let [healthy, flapping, silent, ..] = self.0;
+        match standing {
+            Standing::Healthy => true,
+            // The others take over their load only if that at most doubles their own.
+            Standing::Flapping => flapping > healthy,
+            // One silent host among many has probably a fault of its own. If half of them are silent, the fault is probably ours.
+            Standing::Silent => silent >= healthy,
+            // A service must not disappear because its check is wrong, or because its last host is not reachable from here.
+            Standing::Unconfirmed | Standing::Doubtful | Standing::Down => self.0[..standing as usize].iter().all(|better| *better == 0),
+        }
+    }
+}
+
+impl FromIterator<Standing> for Tally {
+    fn from_iter<I: IntoIterator<Item = Standing>>(standings: I) -> Self {
+        let mut tally = Tally::default();
+        for standing in standings {
+            tally.add(standing, 1);
+        }
+        tally
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Standing::{Doubtful, Down, Flapping, Healthy, Silent, Unconfirmed};
+    use super::*;
+
+    fn served<const N: usize>(all: [Standing; N]) -> Vec<Standing> {
+        let tally = Tally::from_iter(all);
+        all.into_iter().filter(|standing| tally.serves(*standing)).collect()
+    }
+
+    #[test]
+    fn silent_instances_are_served_unless_more_are_healthy() {
+        assert_eq!(served([Healthy, Healthy, Silent]), [Healthy, Healthy]);
+        assert_eq!(served([Healthy, Silent, Down]), [Healthy, Silent]);
+    }
+
+    #[test]
+    fn flapping_instances_stay_out_while_as_many_are_healthy() {
+        assert_eq!(served([Healthy, Flapping]), [Healthy]);
+        assert_eq!(served([Healthy, Flapping, Flapping]), [Healthy, Flapping, Flapping]);
+    }
+
+    #[test]
+    fn a_fallback_is_served_only_without_a_better_instance() {
+        assert_eq!(served([Flapping, Unconfirmed]), [Flapping]);
+        assert_eq!(served([Silent, Unconfirmed]), [Silent]);
+        assert_eq!(served([Unconfirmed, Doubtful]), [Unconfirmed]);
+        assert_eq!(served([Doubtful, Down]), [Doubtful]);
+        assert_eq!(served([Down]), [Down]);
+    }
+}

@@ -1,0 +1,7 @@
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+
+pub use hivemind_types::internal::{HostTrials, PortState, PortTrials};
+
+pub use crate::catalog::choice::{Standing, Tally};
+pub use crate::catalog::silent_host::{ON_EPHEMERAL_HOST, SilentHost, is_on_loopback};
+pub use crate::catalog::trial_plan::{PlannedHost, TrialPlan, TrialPlanner};
