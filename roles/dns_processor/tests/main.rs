@@ -5,5 +5,6 @@ mod fixture;
 mod hostile_packets;
 mod incremental_zone;
 mod server;
+mod silent_hosts;
 mod sites;
 mod zones;

@@ -13,6 +13,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
+use hivemind_sections::internal::PortTrials;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::fault_profile::FaultProfile;
@@ -151,6 +152,15 @@ impl SimCluster {
     pub fn restart(&mut self, name: &str) -> Result<(), SimClusterError> {
         let slot = self.slot(name)?;
         Ok(self.world.start(slot)?)
+    }
+
+    /// Gives a running node the results of its trials of ports.
+    ///
+    /// # Errors
+    /// [`SimClusterError::NoSuchNode`], or a violation.
+    pub fn report_ports(&mut self, name: &str, trials: PortTrials) -> Result<(), SimClusterError> {
+        let slot = self.slot(name)?;
+        Ok(self.world.report_ports(slot, trials)?)
     }
 
     /// Makes a node leave the cluster, and waits until its process has stopped.

@@ -1,8 +1,12 @@
-//! S5: a member disappears from a view or from DNS only because of a committed event or its own newer config.
+//! S5: a member disappears from a view or from DNS only because of a committed event or its own newer config. While no daemon of
+//! a service is heard, its hosts with open ports stay even then.
 
 use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::view::View;
 use hivemind_core::wire::event::LogEvent;
+use hivemind_core::wire::host_config::SignedConfig;
+use hivemind_sections::internal::{PortState, PortTrials};
+use hivemind_sections::{Section as _, ServiceSection};
 use imbl::ordmap::DiffItem;
 
 use super::{CheckContext, EventHistory, Invariant, PerSlot, Violation};
@@ -72,14 +76,43 @@ impl DnsAnswerChecker {
             return Err(at.violation(Invariant::S5, details));
         }
         for name in self.unchecked_names.of(at.slot).drain(..) {
+            if view.cluster_state.host_by_name(&name).is_some_and(|host| port_state(view, host.node) == Some(PortState::Open)) {
+                continue;
+            }
             let resolves = resolves(zone, &name);
             if resolves != (directory.contains_key(&name) && !is_out_of_reach(view, &name)) {
                 let details = format!("DNS {} for {name}", if resolves { "still answers" } else { "has no answer" });
                 return Err(at.violation_with(Invariant::S5, &name, details));
             }
         }
-        Ok(())
+        check_silent_hosts(at, view, zone)
     }
+}
+
+/// The last result for the only port of a host that is down, or has just returned.
+fn port_state(view: &View, node: NodeId) -> Option<PortState> {
+    let trials = PortTrials::of(view)?;
+    view.last_configs().get(&node)?;
+    trials.hosts.get(&view.cluster_state.host(node)?.name)?.ports.values().next().copied()
+}
+
+fn check_silent_hosts(at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<(), Violation> {
+    let service_of = |signed: &SignedConfig| Some(ServiceSection::of(&signed.config)?.services.pop()?.name);
+    for (&node, config) in view.last_configs() {
+        let Some((state, host)) = port_state(view, node).zip(view.cluster_state.host(node)) else { continue };
+        let has_heard_instance = view.configs.values().any(|other| service_of(other) == service_of(config));
+        let name = &host.name;
+        match state {
+            PortState::Open if !has_heard_instance && !resolves(zone, name) => {
+                return Err(at.violation_with(Invariant::S5, name, format!("the port of {name} is open, but its service has left DNS")));
+            }
+            PortState::Closed if resolves(zone, name) => {
+                return Err(at.violation_with(Invariant::S16, name, format!("{name} is down and its port is closed, but DNS has it")));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
 }
 
 /// Returns whether clients in the site of a DNS server cannot use the address of a host. All simulated addresses are private.

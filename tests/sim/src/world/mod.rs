@@ -463,6 +463,14 @@ impl World {
         self.send_request(slot, RequestPurpose::Publish, |request| MachineInput::Publish { request, sections })
     }
 
+    /// Gives a running node the results of its trials of ports.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn report_ports(&mut self, slot: Slot, trials: hivemind_sections::internal::PortTrials) -> Result<(), Violation> {
+        self.handle_input(slot, MachineInput::PortsTried(Arc::new(trials)), None)
+    }
+
     /// Makes a node propose a command. `None` if no process runs, or if it is paused.
     ///
     /// # Errors

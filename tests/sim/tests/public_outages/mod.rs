@@ -5,6 +5,7 @@
 mod poison_pill;
 mod resurrected_data;
 mod rolling_restart;
+mod silent_daemons;
 mod stale_plan;
 
 use std::time::Duration;
