@@ -39,8 +39,11 @@ impl Standing {
         } else {
             Standing::Healthy
         };
-        let is_excluded = entry.drain.is_some() || (!standing.passes() && entry.when_all_fail == WhenAllFail::Empty);
-        (!is_excluded).then_some(standing)
+        if entry.drain.is_some() || (!standing.passes() && entry.when_all_fail == WhenAllFail::Empty) {
+            return None;
+        }
+        // This also covers the time after the reboot, until the new config arrives.
+        Some(if services.is_shutting_down { standing.max(Standing::Doubtful) } else { standing })
     }
 
     /// Whether the instance is known to work.
