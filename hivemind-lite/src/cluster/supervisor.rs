@@ -246,6 +246,8 @@ impl Supervisor {
         let transport_settings =
             TransportSettings { shared_handshake_limit: Some(shared.handshake_limit.clone()), ..TransportSettings::default() };
         let mut builder = Node::builder(name.clone())
+            // `kill` and `isolate` stand for faults of a whole machine, but cannot close the ports of its applications.
+            .keep_silent_instances(false)
             .data_dir(shared.data_folder.node(name))
             .certificate_authority(shared.certificate_authority.clone())
             .listen(listen)
