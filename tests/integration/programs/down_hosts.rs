@@ -163,3 +163,34 @@ fn the_check_does_not_pass_if_no_member_knows_the_services() {
     let check = run(&voter, "problems --check");
     assert!(check.status == 3 && check.stderr.contains("observer"), "{check:?}");
 }
+
+#[test]
+fn an_instance_outlives_its_daemon_until_its_port_closes_unless_a_setting_forbids_that() {
+    let application = std::net::TcpListener::bind("127.0.0.7:0").unwrap();
+    let address = application.local_addr().unwrap();
+    let voter = Reader::new(None);
+    let _voter_daemon = voter.host.start_daemon();
+    let strict = Reader::new(Some(&voter.host));
+    fs::create_dir_all(strict.host.path("conf.d")).unwrap();
+    fs::write(strict.host.path("conf.d/strict.toml"), "keep_silent_instances = false\n").unwrap();
+    let _strict_daemon = strict.host.start_daemon();
+    let web = Host::new();
+    web.join(&[voter.host.create_token(&[]).as_str()], "web1").success();
+    let service = format!("[[service]]\nname = 'web'\nport = {}\ncheck = 'tcp://{address}'\n", address.port());
+    fs::write(web.path("hosts.d/web.toml"), format!("addresses = ['127.0.0.7']\n{service}")).unwrap();
+    let web_daemon = web.start_daemon();
+    voter.wait_for("/api/v1/services", |list| list.contains("\"passing\""));
+    resolve_until(strict.dns, "web.service.hive A", &["127.0.0.7"]);
+
+    web_daemon.kill();
+    resolve_until(strict.dns, "web.service.hive A", &[]);
+    voter.wait_for("/api/v1/services", |list| ["down_since_ms", "\"kept\":true", "\"served\":true"].iter().all(|part| list.contains(part)));
+    voter.wait_for("problems", |problems| problems.contains("daemons are silent"));
+    resolve_until(voter.dns, "web.service.hive A", &["127.0.0.7"]);
+    voter.wait_for("/v1/health/service/web?passing", |instances| instances == "[]");
+
+    drop(application);
+    resolve_until(voter.dns, "web.service.hive A", &[]);
+    voter.wait_for("/api/v1/services", |list| !list.contains("127.0.0.7"));
+    voter.wait_for("problems", |problems| !problems.contains("daemons are silent"));
+}
