@@ -19,6 +19,7 @@
 //! If more than a tenth of the members are reported at once and most of them still send messages, the reports are wrong
 //! and no member is removed (as in Netflix's Eureka). Crashed members send no messages, so a real mass failure is still
 //! detected. If more than a few members are reported, the leader waits until all of its own probes have failed.
+//! It also waits after [an outage of the voters](super::outages).
 //!
 //! # Too few reporters
 //! If a whole neighborhood is silent in a cluster with one or two voters, fewer than `failure_reporters` members can
@@ -34,6 +35,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::ControlGroup;
+use super::outages::Outages;
 use super::state::ReplicatedState;
 use super::state::leave::MAX_REPORTERS;
 use crate::cluster_state::{ClusterState, Neighborhood};
@@ -50,8 +52,6 @@ use crate::wire::feature::SITES;
 const MAX_PROBE_REQUESTS: usize = 32;
 /// Up to this many simultaneous failures are plausible in a cluster of any size.
 const FEW_FAILURES: usize = 3;
-/// If the leader hears no member outside the Raft group for this time, its own connection has probably failed.
-const HOST_SILENCE: Duration = Duration::from_secs(2);
 /// If more than one member in this many is reported, the reports may be a false alarm.
 const ALARM_FRACTION: usize = 10;
 
@@ -80,8 +80,7 @@ pub(super) struct FailureReports {
     last_frames: BTreeMap<NodeId, Time>,
     /// Pending proposals to remove a failed member.
     proposed: BTreeMap<NodeId, ProposalId>,
-    /// The last frame from a member that does not vote.
-    last_host_frame: Time,
+    pub(super) outages: Outages,
     leaves: VecDeque<(ProposalId, Time)>,
     /// Members that recently returned from an announced restart, with the time.
     restart_finished: BTreeMap<NodeId, Time>,
@@ -226,11 +225,6 @@ impl FailureReports {
         }
     }
 
-    /// Handles a frame from a member that does not vote.
-    pub(super) fn record_host_frame(&mut self, now: Time) {
-        self.last_host_frame = now;
-    }
-
     /// Handles a frame from a member that others report.
     pub(super) fn record_frame(&mut self, node: NodeId, now: Time) {
         if self.reports.contains_key(&node) {
@@ -300,14 +294,15 @@ impl FailureReports {
                 false => own.failed || (are_few && !self.last_frames.contains_key(suspect)),
             })
         };
-        candidates.into_iter().filter(|member| is_silent_to_leader(&member.suspect)).collect()
+        let silent = candidates.into_iter().filter(|member| is_silent_to_leader(&member.suspect));
+        silent.filter(|member| !self.outages.may_explain(member, &view.state.cluster_state, view.now)).collect()
     }
 
     /// Whether the leader itself is probably disconnected: it hears no member outside the Raft group, although most are.
     /// Then it removes no member.
     fn is_cut_off(&self, view: &LeaderView<'_>) -> bool {
         let cluster_state = &view.state.cluster_state;
-        if view.now.since(self.last_host_frame) <= HOST_SILENCE {
+        if self.outages.hears_hosts(view.now) {
             return false;
         }
         // Hosts of other sites seldom send to the leader.
@@ -397,7 +392,7 @@ impl FailureReports {
     /// Removes all reports when this node is no longer the leader. The next leader collects its own.
     pub(super) fn clear(&mut self) {
         let (leaves, restart_finished) = (std::mem::take(&mut self.leaves), std::mem::take(&mut self.restart_finished));
-        *self = FailureReports { leaves, restart_finished, last_host_frame: self.last_host_frame, ..FailureReports::default() };
+        *self = FailureReports { leaves, restart_finished, outages: self.outages, ..FailureReports::default() };
     }
 }
 

@@ -42,6 +42,7 @@ mod leader;
 mod leader_transfer;
 mod maintenance;
 mod other_voters;
+mod outages;
 mod output;
 mod prebuilt_state;
 mod proposal_checks;
@@ -294,6 +295,9 @@ impl ControlPlane {
         if report.failed.len() + report.suspected.len() > MAX_REPORTED_MEMBERS {
             return self.report_dropped(from, "a failure report with too many members", ctx);
         }
+        if from == self.group.node() {
+            self.leader.failure_reports.outages.record_own_report(report, ctx.now.time);
+        }
         let Some(state) = self.group.state().filter(|_| self.group.is_leader()) else { return };
         for suspect in self.leader.failure_reports.add(from, report, state, &ctx.settings.control, ctx.now.time) {
             ctx.report(Report::FailureReported { suspect, reporter: from });
@@ -306,8 +310,12 @@ impl ControlPlane {
         if is_ping_response {
             self.leader.failure_reports.record_ping_response(node, self.group.node());
         }
+        let lacks_quorum = self.is_cut_off(ctx.now.time, &ctx.settings.control);
+        let state = self.group.state().map(|state| &state.cluster_state);
+        let outages = &mut self.leader.failure_reports.outages;
+        outages.record_frame(lacks_quorum, state, ctx.now.time);
         if !self.group.is_in_group(node) {
-            self.leader.failure_reports.record_host_frame(ctx.now.time);
+            outages.record_host_frame(node, state, ctx);
         }
     }
 

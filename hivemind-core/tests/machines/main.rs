@@ -49,5 +49,6 @@ mod sites;
 mod timing;
 mod unknown_data;
 mod vote_spread;
+mod voter_outages;
 mod voter_survey;
 mod write_costs;

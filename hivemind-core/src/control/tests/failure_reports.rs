@@ -206,7 +206,8 @@ fn a_leader_that_hears_no_host_removes_nobody() {
         net.run(Duration::from_millis(200));
     }
     assert_eq!(net.cluster_state(V1).members().len(), 3);
-    for _ in 0..10 {
+    for round in 0..50 {
+        assert!(round > 30 || is_member(&net, V2), "it gets time to connect again");
         net.report_failed(V1, V1, V2);
         net.report_failed(V1, V3, V2);
         net.run(Duration::from_millis(200));

@@ -68,7 +68,10 @@ pub(super) struct Node {
 impl Node {
     fn receive(&mut self, from: NodeId, message: ControlMessage, ctx: &mut Context<'_>) {
         match (&mut self.control, message) {
-            (Some(control), message) => control.handle_message(from, message, ctx),
+            (Some(control), message) => {
+                control.record_frame(from, false, ctx);
+                control.handle_message(from, message, ctx);
+            }
             (None, ControlMessage::Outcome { id, outcome }) => drop(self.outcomes.insert(id, outcome)),
             (None, ControlMessage::ReadIndexResponse { id, index, raft_index: _ }) => drop(self.reads.insert(id, index)),
             (None, _) => {}
