@@ -257,6 +257,8 @@ pub(crate) const CLUSTER_STATE_KEY: Bytes = Bytes::from_static(b"f");
 pub(crate) const FEATURE_SUPPORT_KEY: Bytes = Bytes::from_static(b"u");
 /// The cache key of the last checkpoint.
 pub(crate) const CHECKPOINT_KEY: Bytes = Bytes::from_static(b"k");
+/// The cache has this key while no service is in the registry.
+pub(crate) const EMPTY_REGISTRY_KEY: Bytes = Bytes::from_static(b"n");
 
 /// A key that starts with the kind. The number is big-endian, so that keys sort like numbers.
 fn key(kind: u8, number: u64) -> Bytes {

@@ -73,6 +73,7 @@ mod returning_hosts;
 mod routing;
 mod view_builder;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -96,6 +97,7 @@ use self::effect_queue::EffectQueue;
 use self::frames::early_frames::EarlyFrames;
 use self::frames::peer_table::PeerTable;
 use self::health::clock_monitor::ClockMonitor;
+use self::health::completeness::Completeness;
 use self::health::condition_monitor::ConditionMonitor;
 use self::health::problem_monitor::ProblemMonitor;
 use self::recovery::operator_changes::OperatorChanges;
@@ -122,7 +124,7 @@ use crate::node_message::NodeFrame;
 use crate::own_membership::NodeProfile;
 use crate::problem::ProblemKind;
 use crate::rng::Rng;
-use crate::role::{InstalledRoles, RoleSpec, RoleStatus};
+use crate::role::{AnyDesiredState, InstalledRoles, RoleSpec, RoleStatus};
 use crate::runs::Runs;
 use crate::settings::Settings;
 use crate::sites::Sites;
@@ -163,11 +165,14 @@ pub struct Machine {
     event_log: Option<EventLog>,
     configs: Configs,
     roles: InstalledRoles,
+    /// The latest states of subscribing roles, by their index, while the view is incomplete.
+    withheld_states: BTreeMap<usize, AnyDesiredState>,
     runs: Runs,
 
     peers: PeerTable,
     early_frames: EarlyFrames,
     condition_monitor: ConditionMonitor,
+    completeness: Completeness,
     feature_rollout: FeatureRollout,
     problems: ProblemMonitor,
     clocks: ClockMonitor,
@@ -253,6 +258,7 @@ impl Machine {
             MachineInput::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
             MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
+            MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
             MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),

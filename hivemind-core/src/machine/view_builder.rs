@@ -22,6 +22,8 @@ pub(super) struct ViewBuilder {
     /// What programs have registered for other hosts.
     registered: OrdMap<NodeId, Bytes>,
     nearest_sites: Arc<[Option<SiteName>]>,
+    /// Whether `nearest_sites` has all sites that answer.
+    pub(super) has_site_order: bool,
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,
     port_trials: Option<Arc<PortTrials>>,
@@ -33,6 +35,10 @@ impl ViewBuilder {
     /// `None` before the node has a cluster state.
     pub(super) fn current(&self) -> Option<&Arc<View>> {
         self.current.as_ref()
+    }
+
+    pub(super) fn has_registered(&self) -> bool {
+        !self.registered.is_empty()
     }
 
     /// Replaces what is registered for these hosts.

@@ -165,6 +165,11 @@ impl Sites {
         self.home_voter().map_or_else(|| self.contacts.home_voters.clone(), |voter| OrdMap::unit(own, voter))
     }
 
+    /// Whether no first measurement can still change the order of the sites.
+    pub(crate) fn has_site_order(&self) -> bool {
+        self.watch.has_site_order()
+    }
+
     /// The other sites, the nearest first. A ship measures nothing, and knows only that it reaches the site of its home voter.
     pub(crate) fn nearest_sites(&self, state: &ClusterState) -> Arc<[Option<SiteName>]> {
         self.home_voter().map_or_else(|| self.watch.nearest_sites(), |voter| Arc::from([watch::site_name(voter, state)]))

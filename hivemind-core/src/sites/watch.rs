@@ -199,6 +199,11 @@ impl Watch {
         }
     }
 
+    pub(super) fn has_site_order(&self) -> bool {
+        let sites = || self.polls.iter().filter(|(part, _)| matches!(part, Part::Site(_)));
+        sites().count() < 2 || sites().all(|(_, poll)| poll.round_trip.is_some() || poll.is_silent)
+    }
+
     /// The other sites that have answered, the nearest first.
     pub(super) fn nearest_sites(&self) -> Arc<[Option<SiteName>]> {
         let measured = self.polls.iter().filter_map(|(part, poll)| match part {

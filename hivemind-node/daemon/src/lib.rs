@@ -288,6 +288,8 @@ impl Daemon<'_> {
         handle: &NodeHandle,
     ) -> StopSignal {
         let member = async {
+            // A script that restarts one DNS server after the other must not go on before this one answers.
+            drop(timeout(MEMBER_TIMEOUT, handle.wait_for_view(|view| !view.condition.incomplete)).await);
             match handle.wait_for_status(|status| status.machine.phase == Phase::Member).await {
                 Some(status) => status,
                 None => std::future::pending().await,

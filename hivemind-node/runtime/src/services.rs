@@ -40,7 +40,7 @@ where
     E: Into<BoxError> + 'static,
 {
     fn from(services: Services<F>) -> Self {
-        (ServiceList, CallFunction { function: Arc::new(Mutex::new(services.0)), was_complete: false }).into()
+        (ServiceList, CallFunction { function: Arc::new(Mutex::new(services.0)) }).into()
     }
 }
 
@@ -48,26 +48,19 @@ where
 /// admits it.
 struct ServiceList;
 
-/// The instances, and whether the node has the data of all hosts.
-#[derive(Clone, Debug, PartialEq)]
-struct KnownInstances {
-    instances: ServiceInstances,
-    is_complete: bool,
-}
-
 impl Role for ServiceList {
-    type Desired = KnownInstances;
+    type Desired = ServiceInstances;
 
     fn spec(&self) -> RoleSpec {
         RoleSpec::new("observer").subscribing([HostSection::kind(), ServiceSection::kind()])
     }
 
-    fn desired(&self, view: &View) -> KnownInstances {
-        KnownInstances { instances: ServiceInstances::new(view), is_complete: !view.condition.incomplete }
+    fn desired(&self, view: &View) -> ServiceInstances {
+        ServiceInstances::new(view)
     }
 
-    fn update(&self, view: &View, changed: &ViewChanges, last: &KnownInstances) -> KnownInstances {
-        KnownInstances { instances: last.instances.update(view, changed), is_complete: !view.condition.incomplete }
+    fn update(&self, view: &View, changed: &ViewChanges, last: &ServiceInstances) -> ServiceInstances {
+        last.update(view, changed)
     }
 }
 
@@ -79,24 +72,19 @@ struct FunctionError(BoxError);
 /// Calls the program's function.
 struct CallFunction<F> {
     function: Arc<Mutex<F>>,
-    was_complete: bool,
 }
 
-impl<F, E> Apply<KnownInstances> for CallFunction<F>
+impl<F, E> Apply<ServiceInstances> for CallFunction<F>
 where
     F: FnMut(&[ServiceInstance]) -> Result<(), E> + Send + 'static,
     E: Into<BoxError> + 'static,
 {
     type Error = FunctionError;
 
-    async fn apply(&mut self, desired: Arc<KnownInstances>) -> Result<(), FunctionError> {
-        self.was_complete |= desired.is_complete;
-        if !self.was_complete {
-            return Ok(());
-        }
+    async fn apply(&mut self, desired: Arc<ServiceInstances>) -> Result<(), FunctionError> {
         let function = Arc::clone(&self.function);
         let call = move || {
-            let instances = desired.instances.served();
+            let instances = desired.served();
             let mut function = function.lock().unwrap_or_else(PoisonError::into_inner);
             function(&instances).map_err(|error| FunctionError(error.into()))
         };

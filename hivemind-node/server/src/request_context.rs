@@ -1,6 +1,7 @@
 //! A checked API request, as the functions in `routes/` get it.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
@@ -11,7 +12,7 @@ use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_runtime::ReadError;
-use hivemind_services::catalog::{Catalog, SharedCatalog};
+use hivemind_services::catalog::{Catalog, SharedCatalog, is_collecting};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
@@ -28,6 +29,9 @@ use super::{entity_tags, response};
 
 /// The site of the member that passes a request on. Without this header, it has none.
 pub(super) const SITE: HeaderName = HeaderName::from_static("hivemind-site");
+
+/// A request waits this long for the services of a node that starts.
+const COLLECTING_PATIENCE: Duration = Duration::from_secs(5);
 
 /// An API request whose credential, query and body size are checked.
 pub(super) struct RequestContext {
@@ -111,6 +115,19 @@ impl RequestContext {
             Ok(Err(ReadError::Stopped)) => Err(ApiError::new(ApiErrorKind::Unavailable, "the node has stopped")),
             Ok(Err(_)) | Err(_) => Err(no_quorum()),
         }
+    }
+
+    /// Waits while the node has only a part of the services, as after its start.
+    pub(super) async fn wait_for_services(&self) -> Result<(), ApiError> {
+        if !is_collecting(&*self.view()?) {
+            return Ok(());
+        }
+        let collected = self.app.handle.wait_for_view(|view| !is_collecting(view));
+        if let Ok(Some(_)) = timeout_at(self.deadline.min(Instant::now() + COLLECTING_PATIENCE), collected).await {
+            return Ok(());
+        }
+        let detail = "this node is still collecting the services; try again, or ask another node";
+        Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1))
     }
 
     pub(super) fn view(&self) -> Result<Arc<View>, ApiError> {

@@ -22,7 +22,7 @@ use super::body::{self, Upload, check_length};
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::forwarding::Forwardable;
-use super::operation::{BoundRoute, Method, RequestBody, Route};
+use super::operation::{BoundRoute, Expert, Method, RequestBody, Route};
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::request_log::ChangeMark;
 use super::response_budget::Reservation;
@@ -144,6 +144,10 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     };
     if request.options.linearizable {
         request.wait_for_quorum().await?;
+    }
+    // The figures for voters need no right, and say themselves what they lack.
+    if matches!(operation.expert, Some(Expert::KnowsConfigs)) && operation.right.is_some() {
+        Box::pin(request.wait_for_services()).await?;
     }
     if !request.slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
         request.app.streams.make_room(client, &request.app.connections).await;

@@ -19,6 +19,7 @@ mod existing_settings;
 mod failed_reads;
 mod faulty_proxy;
 mod features;
+mod first_answers;
 mod fleets;
 mod forwarding;
 mod grants;

@@ -21,25 +21,15 @@ pub(crate) struct ConditionMonitor {
     pub(crate) is_offline: bool,
     /// The node has resumed, but still lacks events up to this one.
     pub(crate) catches_up_to: Option<Index>,
-    /// Whether the configs that this node subscribes to are complete.
-    pub(crate) configs_complete: bool,
     /// Increases with each membership, so that timers of an earlier one do nothing.
     round: u64,
 }
 
 impl ConditionMonitor {
-    pub(crate) fn new() -> Self {
-        let condition = Condition { stale: true, ..Condition::default() };
+    pub(crate) fn new(incomplete: bool) -> Self {
+        let condition = Condition { stale: true, incomplete, degraded: false };
         let leader_heartbeat = LeaderHeartbeatTracker::default();
-        ConditionMonitor {
-            condition,
-            leader_heartbeat,
-            is_from_disk: false,
-            is_offline: false,
-            catches_up_to: None,
-            configs_complete: true,
-            round: 0,
-        }
+        ConditionMonitor { condition, leader_heartbeat, is_from_disk: false, is_offline: false, catches_up_to: None, round: 0 }
     }
 
     pub(crate) fn condition(&self) -> Condition {
@@ -80,7 +70,14 @@ impl ConditionMonitor {
     }
 
     /// Updates the condition. Returns whether it changed.
-    pub(crate) fn update(&mut self, phase: Phase, control: Option<&ControlPlane>, settings: &ControlSettings, now: Time) -> bool {
+    pub(crate) fn update(
+        &mut self,
+        phase: Phase,
+        incomplete: bool,
+        control: Option<&ControlPlane>,
+        settings: &ControlSettings,
+        now: Time,
+    ) -> bool {
         let degraded = match control.filter(|control| control.is_voter_or_learner()) {
             Some(control) => control.is_cut_off(now, settings) && !self.hears_other_voter(settings, now),
             None => {
@@ -90,7 +87,7 @@ impl ConditionMonitor {
         };
         let is_member = phase == Phase::Member;
         let stale = !is_member || self.catches_up_to.is_some() || self.is_from_disk && self.last_heartbeat_at().is_none();
-        let condition = Condition { degraded: degraded && is_member, stale, incomplete: !self.configs_complete };
+        let condition = Condition { degraded: degraded && is_member, stale, incomplete };
         std::mem::replace(&mut self.condition, condition) != condition
     }
 

@@ -103,6 +103,10 @@ impl Machine {
         self.groups.overview().copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
         self.groups.failures().log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
         self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
+        // A node that is not a subscriber yet has a problem with its membership or admission.
+        if self.subscribed_state().is_some() {
+            self.completeness.problems(self.now.time).into_iter().for_each(|message| add(ProblemKind::Role, message));
+        }
         for (role, status) in self.roles.statuses() {
             if let Some(panic) = &status.failing {
                 add(ProblemKind::Role, format!("the role {} failed, which is a bug: {panic}", role.name));

@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
+use crate::machine::health::completeness::{Source, SourceState};
 use crate::machine::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
 use crate::message::GroupRequest;
 use crate::problem::Finding;
@@ -98,6 +99,14 @@ pub enum MachineInput {
         after: WriteId,
         /// The log of each group, or why they still cannot be used. All of it is durable: what followed the last good sync was written again.
         logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>,
+    },
+    /// The driver has got more of a source of the view. The machine waits only for the sources that the first inputs name.
+    #[doc(hidden)]
+    SourceChanged {
+        /// A source that the driver supplies.
+        source: Source,
+        /// How much of it the machine has now.
+        state: SourceState,
     },
     /// The names of the seeds now resolve to other addresses. The next join request goes there.
     SeedsChanged {

@@ -173,6 +173,9 @@ impl Machine {
         self.membership.reset();
         self.update_neighborhood();
         let Some(log) = &self.event_log else { return };
+        if self.condition_monitor.condition().stale {
+            self.completeness.synced_from = Some(log.position().index);
+        }
         self.configs.start_membership(&cluster_context(log, &self.membership), &mut context!(self));
         self.views.changed.merge(ViewChanges::everything());
         for command in self.admission.announce_return(&own_membership!(self), &context!(self)) {
@@ -363,7 +366,9 @@ impl Machine {
     /// Updates the condition of the view.
     pub(crate) fn update_condition(&mut self) {
         let settings = &self.settings.control;
-        self.views.changed.condition |= self.condition_monitor.update(self.phase, self.control.as_deref(), settings, self.now.time);
+        let incomplete = !self.completeness.is_complete();
+        self.views.changed.condition |=
+            self.condition_monitor.update(self.phase, incomplete, self.control.as_deref(), settings, self.now.time);
     }
 
     /// Ends the staleness after a restart if this node has the events that it lacked, or all that a peer has. The second rule keeps a

@@ -26,7 +26,7 @@ use crate::own_membership::{NodeProfile, declared_features};
 use crate::rng::Rng;
 use crate::role::{InstalledRole, InstalledRoles};
 use crate::settings::Settings;
-use crate::storage::{Identity, RecoveredRaftLog, RecoveredState, Write};
+use crate::storage::{EMPTY_REGISTRY_KEY, Identity, RecoveredRaftLog, RecoveredState, Write};
 use crate::time::Now;
 use crate::timers::Timers;
 use crate::view::ViewChanges;
@@ -138,6 +138,7 @@ impl Machine {
         if is_behind_nat && (voter_eligible || bootstrap.is_some() || (is_in_region && !is_aboard)) {
             return Err(StartError::VoterBehindNat);
         }
+        let is_subscriber = roles.iter().any(|role| !role.spec().subscribes.is_empty());
         let roles = InstalledRoles::new(roles);
         let mut machine = Machine {
             profile: NodeProfile { name, addresses, roles: roles.specs(), voter_eligible },
@@ -164,7 +165,9 @@ impl Machine {
             admission: Admission::new(seeds, awaits_seeds, first_voters),
             peers: Default::default(),
             early_frames: Default::default(),
-            condition_monitor: ConditionMonitor::new(),
+            condition_monitor: ConditionMonitor::new(is_subscriber),
+            completeness: Default::default(),
+            withheld_states: Default::default(),
             feature_rollout: Default::default(),
             problems: Default::default(),
             clocks: Default::default(),
@@ -179,6 +182,7 @@ impl Machine {
             dropped_frames: 0,
         };
         machine.write_start(bootstrap, &cache)?;
+        machine.await_sources();
         publish_requests::remove_undeclared(&machine.profile.roles, &mut machine.configs, &mut context!(machine));
         machine.process_outputs();
         Ok(machine)
@@ -199,6 +203,7 @@ impl Machine {
                 self.event_log = cluster_state_cache::restore(cache, identity, &mut self.configs, &mut context!(self));
                 self.operator_changes = OperatorChanges::restore(cache);
                 self.feature_rollout = FeatureRollout::restore(cache);
+                self.completeness.was_registry_empty = cache.iter().any(|(key, _)| *key == EMPTY_REGISTRY_KEY);
                 if let Some(&voter) = identity.recovered_by.as_deref() {
                     self.admission.follow_generation(voter);
                 }

@@ -9,3 +9,4 @@ pub(super) mod outputs;
 mod roles;
 mod runs;
 mod sites;
+mod sources;

@@ -12,6 +12,7 @@ use crate::groups::GroupsOutput;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::machine::effect_queue::AfterWrite;
+use crate::machine::health::completeness::{Source, SourceState};
 use crate::machine::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
 use crate::membership::{Membership, Output as MembershipOutput};
 use crate::message::GroupOutcome;
@@ -28,6 +29,10 @@ impl Machine {
         while self.phase != Phase::Stopped && self.process_next_outputs(&mut outgoing) {}
         if self.phase == Phase::Stopped {
             return;
+        }
+        // A node that says that it is ready must answer, so the roles get this view without the usual delay.
+        if self.update_completeness() {
+            self.update_roles();
         }
         self.update_view();
         self.observe_runs();
@@ -91,7 +96,7 @@ impl Machine {
                 Recipient::Node(_) | Recipient::Key(_) | Recipient::Address(_) | Recipient::Peer { .. } => outgoing.push(message),
             }
         }
-        progress
+        progress || self.sync_hosts_of_missed_events()
     }
 
     /// Creates a new view if anything changed, and schedules an update of the roles.
@@ -263,8 +268,9 @@ impl Machine {
             ConfigsOutput::ConfigChanged { member } => {
                 self.views.changed.configs.insert(member);
             }
-            ConfigsOutput::InitialSync { complete } => {
-                self.condition_monitor.configs_complete = complete;
+            ConfigsOutput::InitialSync { complete: true } => self.completeness.set(Source::Configs, SourceState::Current),
+            ConfigsOutput::InitialSync { complete: false } => {
+                self.await_sources();
                 self.update_condition();
             }
             ConfigsOutput::Persist { version, reserve, write } => match reserve.filter(|_| self.identity.is_some()) {

@@ -12,7 +12,12 @@ impl Machine {
         self.update_view();
         let Some(view) = self.views.current() else { return };
         for state in self.roles.update(view, self.now.time) {
-            self.effects.push(Effect::Desired { role: state.role, desired: state.desired });
+            self.withheld_states.insert(state.role, state.desired);
+        }
+        // No role can apply half of the data: its outer half keeps the last state until the view is complete.
+        let may_apply = |role: usize| !view.condition.incomplete || self.profile.roles[role].subscribes.is_empty();
+        for (role, desired) in self.withheld_states.extract_if(.., |role, _| may_apply(*role)) {
+            self.effects.push(Effect::Desired { role, desired });
         }
     }
 

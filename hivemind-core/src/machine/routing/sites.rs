@@ -20,6 +20,7 @@ impl Machine {
         let verdicts = |ctx: &Context<'_>| self.membership.verdicts(ctx);
         let marks = self.sites.tick(leader, verdicts, log.cluster_state(), &mut context!(self));
         self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
+        self.views.has_site_order = self.sites.has_site_order();
         self.views.set_home_voters(self.sites.home_voters(self.node()));
         self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
         self.adopt_reach();

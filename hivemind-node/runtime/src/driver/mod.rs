@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
+use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::wire::host_config::Section;
@@ -144,6 +145,11 @@ impl Driver {
     pub(crate) fn publish_first(&mut self, sections: Vec<Section>) {
         let (response, _unread) = oneshot::channel();
         self.first_request = Some(Request::Publish { sections, response });
+    }
+
+    /// Keeps the view incomplete until a task reports this source.
+    pub(crate) fn await_source(&mut self, source: Source, state: SourceState) {
+        self.machine.handle_input(MachineInput::SourceChanged { source, state }, self.clock.now());
     }
 
     /// The clock by which [`DriverStatus`] gives times.

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use hivemind_core::error::NameError;
 use hivemind_core::groups::InstalledGroup;
 use hivemind_core::ids::{ClusterId, NodeName, SectionKind};
+use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
 use hivemind_core::regions::Region;
@@ -35,8 +36,8 @@ use super::identity_setup::{
 };
 use super::service_registration::{OfferedServices, Publisher, mark_as_ephemeral, moved_host_section};
 use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_port_prober,
-    spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_own_services_report,
+    spawn_port_prober, spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
 };
 use crate::commands::Commands;
 use crate::driver::{Driver, DriverError};
@@ -478,6 +479,11 @@ impl NodeBuilder {
                 });
             }
         };
+        let has_stored_services = driver.own_section(&HostSection::kind()).is_some();
+        driver.await_source(Source::OwnServices, if has_stored_services { SourceState::Stored } else { SourceState::Missing });
+        if reads_services {
+            driver.await_source(Source::Registry, SourceState::Missing);
+        }
         // The node offers its stored config as soon as it is a member, which can be long before a role publishes a new one.
         if !chooses_addresses
             && let Some(stored) = driver.own_section(&HostSection::kind())
@@ -553,6 +559,7 @@ impl NodeBuilder {
                 }
             }
         }
+        spawn_own_services_report(&node);
         Ok(node)
     }
 }

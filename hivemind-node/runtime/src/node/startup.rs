@@ -6,11 +6,15 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, SectionKind};
+use hivemind_core::internal::{Source, SourceState};
+use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
 use hivemind_core::storage::{DISK_RESERVE, Files as _};
 use hivemind_pki::NodeIdentity;
+use hivemind_sections::ServiceRegistry;
+use hivemind_sections::catalog::ChangeRequest;
 use hivemind_storage::{RecordFiles, damaged_files_problem};
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, Transport};
@@ -348,6 +352,20 @@ pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool) {
     }
     let job = "deletes the registered hosts of former members";
     node.tasks.supervise(&node.handle, job, node.handle.clone(), |node| Box::pin(registry::delete_bound_hosts(node.clone())));
+}
+
+/// Spawns the task that tells the machine when this host has published its services.
+pub(super) fn spawn_own_services_report(node: &Node) {
+    node.tasks.supervise(&node.handle, "waits for the services of this host", node.handle.clone(), |node| {
+        Box::pin(async move {
+            if let Some(host) = node.role_handle::<ServiceRegistry>() {
+                // The role answers only after it has published. If it fails, it reports that itself.
+                drop(host.change(ChangeRequest::default()).await);
+            }
+            node.send_input(MachineInput::SourceChanged { source: Source::OwnServices, state: SourceState::Current }).await;
+            node.stopped().await;
+        })
+    });
 }
 
 /// What the certificate tasks need.

@@ -8,13 +8,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
+use std::pin::pin;
 
 use bytes::Bytes;
 use hivemind_api::registry::TABLE;
 use hivemind_api::registry::entry::IGNORE_DNS_PROBLEMS;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeId;
+use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::keys;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
@@ -24,8 +27,10 @@ use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_sit
 use hivemind_sections::internal::ON_EPHEMERAL_HOST;
 use tokio::sync::watch;
 
+use super::catch_up::until_caught_up;
 use super::instances::{EntryInstances, Target};
 use crate::handle::NodeHandle;
+use crate::handle::table_copies::KeptTable;
 
 /// The maximum number of registered endpoints on one host. After each change, the roles read all of them again.
 const MAX_ENDPOINTS_PER_HOST: usize = 4_096;
@@ -36,7 +41,7 @@ const MAX_LISTED: usize = 500;
 pub(crate) struct ServiceDiscovery {
     node: NodeHandle,
     table: StreamName,
-    copies: watch::Receiver<TableCopy>,
+    copies: watch::Receiver<KeptTable>,
 }
 
 impl ServiceDiscovery {
@@ -51,24 +56,38 @@ impl ServiceDiscovery {
     pub(crate) async fn run(&mut self) {
         let ServiceDiscovery { node, table, copies } = self;
         let (mut views, mut registered) = (node.clone(), RegisteredServices::default());
-        let Some(mut view) = node.wait_for_view(|_| true).await else { return };
         let mut last = TableCopy::new(table.clone());
-        loop {
-            let copy = copies.borrow_and_update().clone();
+        let mut caught_up = pin!(until_caught_up(node, table, copies.clone()));
+        let mut state_of_copy = SourceState::Stored;
+        let mut reported = SourceState::Missing;
+        let mut has_news = false;
+        while let Some(view) = node.wait_for_view(|_| true).await {
+            let (copy, state) = match copies.borrow_and_update().clone() {
+                KeptTable::Awaited => (TableCopy::new(table.clone()), SourceState::Missing),
+                KeptTable::Absent => (TableCopy::new(table.clone()), state_of_copy),
+                KeptTable::Copied(copy) => (*copy, state_of_copy),
+            };
             let changes = registered.update(&copy, &copy.changed_since(&last), &view);
             last = copy;
             if !changes.is_empty() {
                 node.set_registered(changes).await;
+                has_news = true;
+            }
+            // The entries go first, because this report can complete the view.
+            if std::mem::take(&mut has_news) || state != reported {
+                node.send_input(MachineInput::SourceChanged { source: Source::Registry, state }).await;
+                reported = state;
             }
             if std::mem::take(&mut registered.has_new_problems) {
                 node.replace_problems(ProblemKind::Role, "registered services", registered.problems());
             }
             tokio::select! {
-                changed = copies.changed() => if changed.is_err() { return },
-                changed = views.changed() => match changed {
-                    Some(changed) => view = changed,
-                    None => return,
+                changed = copies.changed() => match changed {
+                    Ok(()) => has_news = true,
+                    Err(_) => return,
                 },
+                changed = views.changed() => if changed.is_none() { return },
+                () = &mut caught_up, if state_of_copy != SourceState::Current => state_of_copy = SourceState::Current,
                 _ = node.stopped() => return,
             }
         }

@@ -7,6 +7,7 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Readiness};
 use hivemind_client::Retry;
 use hivemind_core::machine::Phase;
+use hivemind_services::catalog::is_collecting;
 
 use super::status::{milliseconds, phase};
 use crate::api_error::ApiError;
@@ -51,6 +52,7 @@ async fn readyz(request: &RequestContext, query: &ReadinessQuery) -> Result<Resp
         return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
     }
     let detail = match status.machine.phase {
+        Phase::Member if request.app.handle.view().is_some_and(|view| is_collecting(&view)) => "the node is collecting the services",
         Phase::Member => {
             let silence = request.app.handle.time_since_leader_contact().unwrap_or_else(|| request.app.handle.uptime());
             if let Some(max_stale) = query.max_stale.filter(|max_stale| silence > *max_stale) {

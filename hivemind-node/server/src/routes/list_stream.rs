@@ -85,6 +85,13 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
         let (start, catalog) = writer.read_within_budget(|| async { (Instant::now(), shared.current()) }, size).await?;
         let catalog = catalog.ok_or(Closed)?;
         let (id, items) = (catalog.view.cluster_state.position().to_string(), (kind.items)(&catalog));
+        let complete = (kind.is_complete)(&catalog.view);
+        // While the node collects the items again, the client keeps its complete list.
+        if !complete && was_complete == Some(true) {
+            drop(catalog);
+            writer.wait_for(handle.changed()).await?.ok_or(Closed)?;
+            continue;
+        }
         let changes = differences(&sent, items);
         let rest = start.elapsed() * REST_FACTOR;
         for change in &changes {
@@ -97,7 +104,6 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
                 writer.send(kind.name, &id, item).await?;
             }
         }
-        let complete = (kind.is_complete)(&catalog.view);
         if was_complete.replace(complete) != Some(complete) {
             writer.send("synced", &id, &SyncCompleted { count: items.len() as u64, complete }).await?;
         }

@@ -269,10 +269,16 @@ pub fn has_all_configs(view: &View) -> bool {
     view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber()) && !view.condition.incomplete && !view.condition.stale
 }
 
-/// Whether clients can route by the services of this view. A node with a site follows that site even if it has started without the voters.
+/// Whether clients can route by the services of this view. Like DNS, they follow a node that has started without the voters.
 pub fn can_route(view: &View) -> bool {
     let is_subscriber = view.member(view.node).is_some_and(|own| own.is_subscriber());
-    is_subscriber && !view.condition.incomplete && (!view.condition.stale || view.site().is_some())
+    is_subscriber && !view.condition.incomplete
+}
+
+/// Whether the node of this view collects the services, and must not list them yet.
+pub fn is_collecting(view: &View) -> bool {
+    // A node whose role is not admitted gets none, and answers like a plain host.
+    view.condition.incomplete && view.member(view.node).is_none_or(|own| own.is_subscriber())
 }
 
 /// What differs between two versions of a map: each key with its old and its new value.

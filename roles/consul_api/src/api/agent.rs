@@ -76,6 +76,11 @@ pub(super) fn describe(request: &Request<'_>) -> Reply {
 
 /// This node's host, with the latest results of its checks.
 pub(super) async fn own_host(request: &Request<'_>) -> Result<Host, Refusal> {
+    // The registry can have instances on this host too. A node whose role is not admitted never gets a directory.
+    let view = request.readable_view()?;
+    if view.condition.incomplete && view.member(view.node).is_some_and(|own| own.is_subscriber()) {
+        request.complete_directory().await?;
+    }
     let view = request.readable_view()?;
     let catalog = match request.node.services() {
         Some(registry) => CatalogHost::with_published(&view, view.node, registry.change(ChangeRequest::default()).await?.services),

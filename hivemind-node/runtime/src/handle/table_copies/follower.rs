@@ -7,12 +7,13 @@ use std::time::Duration;
 use hivemind_client::internal::{Query, Refused as _};
 use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
 use hivemind_core::ids::{ClusterId, GroupId};
+use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Revision, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
-use hivemind_supervisor::TaskOwner as _;
-use tokio::time::{Instant, sleep};
+use hivemind_supervisor::{Backoff, TaskOwner as _};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::saver::Saver;
 use super::stored_copies::StoredCopies;
@@ -21,6 +22,8 @@ use crate::handle::NodeHandle;
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The first attempts come sooner, because the roles of a node that starts wait for the copy.
+const RETRIES: Backoff = Backoff::new(Duration::from_millis(50), RETRY_DELAY);
 /// The time between attempts while the voters refuse a copy that the node needs.
 const REFUSED_DELAY: Duration = Duration::from_secs(5);
 /// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
@@ -41,7 +44,7 @@ impl TableCopies {
                 entry.group = Some(state.group);
                 entry.prefixes = state.prefixes;
                 entry.updated = state.updated;
-                entry.notify(&id.table);
+                entry.notify();
             }
             self.tasks.spawn(Saver::new(self.clone(), stored).run_supervised(node.clone()));
         }
@@ -176,19 +179,25 @@ impl Follower {
             entry.follower = FollowerState::Ended(Instant::now());
         }
         entry.listed_bytes = 0;
-        if entry.copy.take().is_some() {
-            entry.notify(&self.id.table);
+        if entry.copy.take().is_some() || is_needed {
+            entry.notify();
         }
         is_needed
     }
 
     async fn follow(&mut self) -> End {
         let mut current: Option<(GroupId, TableWatcher)> = None;
+        let mut retries = RETRIES;
+        if self.is_kept() {
+            // An earlier query could only wait for its timeout.
+            drop(timeout(RETRY_DELAY, self.node.wait_for_status(|status| status.machine.phase == Phase::Member)).await);
+        }
         loop {
             if self.node.view().is_some_and(|view| has_replica(&view, &self.id.region)) && !self.is_kept() {
                 return End::Impossible;
             }
             if self.node.view().is_some_and(|view| self.reads_only_paths(&view)) {
+                self.show_refusal(Some("its grants cover only some keys; let it read the whole table".to_owned()));
                 return End::Impossible;
             }
             let result = match crate::handle::group_of(&self.node, &self.id.region) {
@@ -206,7 +215,7 @@ impl Follower {
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
                     self.copies.doubt(&self.node, &self.id.region);
-                    sleep(RETRY_DELAY).await;
+                    sleep(retries.next_delay()).await;
                     contact.ok_or(End::NotNeeded)
                 }
                 Err(error) if error.is_missing_stream() => Err(End::Missing),
@@ -221,11 +230,19 @@ impl Follower {
 
     /// Shows a problem while the voters refuse a copy that the node needs.
     fn report(&self, error: Option<&ClientError>) {
-        let Some(node) = Some(&self.node).filter(|_| self.is_kept() && !error.is_some_and(is_temporary)) else { return };
-        let (table, error) = (&self.id.table, error.filter(|error| !error.is_missing_stream()));
-        let problem = error
-            .map(|error| format!("the roles of this host get no registered services, because it cannot read the table {table}: {error}"));
-        node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
+        if !error.is_some_and(is_temporary) {
+            self.show_refusal(error.filter(|error| !error.is_missing_stream()).map(ClientError::to_string));
+        }
+    }
+
+    fn show_refusal(&self, reason: Option<String>) {
+        if !self.is_kept() {
+            return;
+        }
+        let table = &self.id.table;
+        let problem = reason
+            .map(|reason| format!("the roles of this host get no registered services, because it cannot read the table {table}: {reason}"));
+        self.node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
     }
 
     /// Whether the voters would send only some keys. Such a copy would give wrong answers to readers with more rights.
@@ -274,6 +291,7 @@ impl Follower {
             }
             if received.has_more {
                 entry.listed_bytes = copy.bytes();
+                entry.notify_progress();
                 self.next_copy = Some(copy);
                 let has_room = !entry.is_limited() || entries.listed_bytes() <= MAX_BYTES;
                 return if has_room { Ok(()) } else { Err(End::Impossible) };
@@ -294,7 +312,7 @@ impl Follower {
             copy.set_revision(position);
         }
         if has_changed {
-            entry.notify(&self.id.table);
+            entry.notify();
         }
         let is_too_large = entry.is_limited() && entry.bytes() > MAX_BYTES;
         entries.evict(&self.id);

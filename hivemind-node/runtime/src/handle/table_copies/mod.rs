@@ -90,9 +90,20 @@ struct Entry {
     last_read: u64,
     follower: FollowerState,
     /// Gets each new state of a table that the node itself needs. Such a copy stays as long as the node runs, also on voters.
-    subscriber: Option<watch::Sender<TableCopy>>,
+    subscriber: Option<watch::Sender<KeptTable>>,
     /// Wakes the queries that wait for a change of the copy.
     changed: watch::Sender<()>,
+}
+
+/// What a node has of a table that it [keeps](TableCopies::keep).
+#[derive(Clone, Debug)]
+pub(crate) enum KeptTable {
+    /// It has no copy yet. Each page of the first list sends this again.
+    Awaited,
+    /// All keys, from the disk or from a voter.
+    Copied(Box<TableCopy>),
+    /// The table does not exist, or this node must not read it.
+    Absent,
 }
 
 /// The connection of a copy to the voters.
@@ -152,10 +163,17 @@ impl Entry {
     }
 
     /// Tells the subscriber and the waiting queries that the copy has changed.
-    fn notify(&self, table: &StreamName) {
+    fn notify(&self) {
         self.changed.send_replace(());
         if let Some(subscriber) = &self.subscriber {
-            subscriber.send_replace(self.copy.clone().unwrap_or_else(|| TableCopy::new(table.clone())));
+            subscriber.send_replace(self.copy.clone().map(Box::new).map_or(KeptTable::Absent, KeptTable::Copied));
+        }
+    }
+
+    /// Tells a subscriber that waits for its first copy that the list advances.
+    fn notify_progress(&self) {
+        if let Some(subscriber) = &self.subscriber {
+            subscriber.send_if_modified(|table| matches!(table, KeptTable::Awaited));
         }
     }
 
@@ -181,13 +199,12 @@ impl TableCopies {
         }
     }
 
-    /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state. A table that
-    /// does not exist has no keys.
-    pub(crate) fn keep(&self, region: &str, table: StreamName) -> watch::Receiver<TableCopy> {
-        let id = TableId { region: region.into(), table: table.clone() };
+    /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state.
+    pub(crate) fn keep(&self, region: &str, table: StreamName) -> watch::Receiver<KeptTable> {
+        let id = TableId { region: region.into(), table };
         let mut entries = self.entries();
         let entry = entries.tables.entry(id).or_default();
-        let subscriber = entry.subscriber.get_or_insert_with(|| watch::Sender::new(TableCopy::new(table)));
+        let subscriber = entry.subscriber.get_or_insert_with(|| watch::Sender::new(KeptTable::Awaited));
         subscriber.subscribe()
     }
 

@@ -1,0 +1,171 @@
+//! Decides when a subscriber may answer from its view. This is the only rule behind [`Condition::incomplete`](crate::view::Condition).
+//!
+//! The view has several sources. After a start, and after each new snapshot, the node waits for the one in the worst state:
+//!
+//! | worst state | the view is complete |
+//! |---|---|
+//! | current | at once |
+//! | stored | after a moment, in which the cluster can send newer data |
+//! | missing | when no more data arrives. The source is a problem until it does |
+//!
+//! A node that knows no other host stays incomplete. Its roles would take the cluster for empty.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::ids::Index;
+use crate::time::Time;
+
+/// The time after which a node uses its stored copies if it hears no leader.
+const OFFLINE_PATIENCE: Duration = Duration::from_secs(1);
+/// The same if it hears one. The daemon reports its start to systemd after 3 s at the latest, and must answer by then.
+const STORED_PATIENCE: Duration = Duration::from_millis(2_500);
+/// The time without progress after which a node answers without a missing source.
+const MISSING_PATIENCE: Duration = Duration::from_secs(10);
+/// Progress prolongs the wait up to this time.
+const LONGEST_WAIT: Duration = Duration::from_secs(60);
+
+/// A part of the view that arrives by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Source {
+    /// The events of the cluster.
+    Members,
+    /// The configs of the other hosts.
+    Configs,
+    /// The latest config that this node has published.
+    OwnConfig,
+    /// The order of the other sites by their distance.
+    SiteOrder,
+    /// The host files and registered instances of this host. The driver reports it.
+    OwnServices,
+    /// The registry, with the nodes outside the cluster. The driver reports it.
+    Registry,
+}
+
+/// How much a node has of a [`Source`], from worst to best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum SourceState {
+    /// Nothing, or only a part.
+    Missing,
+    /// Enough for answers, but it may be old.
+    Stored,
+    /// All that the cluster had at the start.
+    Current,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Wait {
+    since: Time,
+    progress_at: Time,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Completeness {
+    /// The sources that are not current.
+    pending: BTreeMap<Source, SourceState>,
+    /// `None` while the view is complete.
+    wait: Option<Wait>,
+    /// The missing sources for which the node has waited in vain.
+    overdue: Vec<Source>,
+    /// The highest number of configs so far.
+    most_configs: usize,
+    /// The time of the last timer.
+    wakes_at: Option<Time>,
+    /// The last event of the old state with which the node has resumed. Its first synchronization covers only the hosts in that state.
+    pub(crate) synced_from: Option<Index>,
+    /// The cache says that nothing was registered. A table that does not exist has no stored copy that could say so.
+    pub(crate) was_registry_empty: bool,
+}
+
+impl Completeness {
+    pub(crate) fn is_complete(&self) -> bool {
+        self.wait.is_none()
+    }
+
+    /// Makes the view incomplete, because the node starts, or begins to fetch the configs.
+    pub(crate) fn begin_wait(&mut self, configs: SourceState, now: Time) {
+        let since = match self.wait {
+            // A node without a copy gets all the time again: it may have waited long for its join.
+            Some(wait) if !self.is_missing(Source::Configs) => wait.since,
+            Some(_) | None => now,
+        };
+        self.wait = Some(Wait { since, progress_at: now });
+        self.overdue.retain(|source| *source != Source::Configs);
+        self.set(Source::Configs, configs);
+    }
+
+    pub(crate) fn set(&mut self, source: Source, mut state: SourceState) {
+        if source == Source::Registry && self.was_registry_empty {
+            state = state.max(SourceState::Stored);
+        }
+        if state != SourceState::Missing {
+            self.overdue.retain(|overdue| *overdue != source);
+        }
+        if state == SourceState::Current {
+            self.pending.remove(&source);
+        } else {
+            self.pending.insert(source, state);
+        }
+    }
+
+    pub(crate) fn is_missing(&self, source: Source) -> bool {
+        self.pending.get(&source) == Some(&SourceState::Missing)
+    }
+
+    /// A part of a source has arrived.
+    pub(crate) fn record_progress(&mut self, now: Time) {
+        if let Some(wait) = &mut self.wait {
+            wait.progress_at = now;
+        }
+    }
+
+    /// Only the configs of further hosts are progress, because new versions never end.
+    pub(crate) fn record_config_count(&mut self, count: usize, now: Time) {
+        if count > self.most_configs {
+            self.most_configs = count;
+            self.record_progress(now);
+        }
+    }
+
+    /// Ends the wait if that is due, and the node `has_answers`. Returns the time of a timer that the caller must set.
+    pub(crate) fn update(&mut self, is_online: bool, has_answers: bool, now: Time) -> Option<Time> {
+        let wait = self.wait?;
+        let awaited = self.pending.iter().filter(|(source, _)| !self.overdue.contains(source));
+        let end = match awaited.map(|(_, state)| *state).min() {
+            None | Some(SourceState::Current) => now,
+            Some(SourceState::Stored) if is_online => wait.since + STORED_PATIENCE,
+            Some(SourceState::Stored) => wait.since + OFFLINE_PATIENCE,
+            Some(SourceState::Missing) => (wait.progress_at + MISSING_PATIENCE).min(wait.since + LONGEST_WAIT),
+        };
+        if now < end {
+            if self.wakes_at.is_some_and(|at| now < at && at <= end) {
+                return None;
+            }
+            self.wakes_at = Some(end);
+            return self.wakes_at;
+        }
+        if has_answers {
+            self.overdue = self.pending.keys().copied().filter(|source| self.is_missing(*source)).collect();
+            self.wait = None;
+        }
+        None
+    }
+
+    /// Describes what the node has not got in time.
+    pub(crate) fn problems(&self, now: Time) -> Vec<String> {
+        if self.is_missing(Source::Configs) && self.wait.is_some_and(|wait| now.since(wait.progress_at) > MISSING_PATIENCE) {
+            return vec!["the roles of this host give no answers, because it has no data of other hosts; run `hivemind doctor`".to_owned()];
+        }
+        let describe = |source: &Source| {
+            let what = match source {
+                Source::Members | Source::Configs | Source::SiteOrder => "the services of some hosts",
+                Source::OwnConfig | Source::OwnServices => "its own services",
+                Source::Registry => "the services in the registry",
+            };
+            format!("this host answers without {what}, which it could not get since its start; run `hivemind doctor`")
+        };
+        self.overdue.iter().map(describe).collect()
+    }
+}

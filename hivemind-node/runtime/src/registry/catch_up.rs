@@ -1,0 +1,57 @@
+//! Finds out when the copy of the registry has all that was written before the start of the node.
+//!
+//! The task that follows the table cannot tell: if nothing has changed, the voters let its query wait.
+
+use std::time::Duration;
+
+use hivemind_client::internal::{Query, Requests as _};
+use hivemind_client::{ClientError, Consistency, NodeSide as _};
+use hivemind_core::regions::{ReadStart, StreamName, SubjectFilter};
+use hivemind_core::wire::region::RegionName;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::handle::NodeHandle;
+use crate::handle::table_copies::KeptTable;
+
+/// The time between attempts while the region has no leader.
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+
+/// Ends when the copy is current, or when the view no longer waits for that.
+pub(super) async fn until_caught_up(node: &NodeHandle, table: &StreamName, mut copies: watch::Receiver<KeptTable>) {
+    let confirmed = async {
+        // Entries belong to members, so these must be current first.
+        node.wait_for_view(|view| !view.condition.stale).await;
+        while compare_with_leader(node, table, &mut copies).await.is_err() {
+            sleep(RETRY_DELAY).await;
+        }
+    };
+    tokio::select! {
+        () = confirmed => {}
+        _ = node.wait_for_view(|view| !view.condition.incomplete) => {}
+    }
+}
+
+/// Waits until the copy lacks no record that the leader had at the first comparison.
+async fn compare_with_leader(node: &NodeHandle, table: &StreamName, copies: &mut watch::Receiver<KeptTable>) -> Result<(), ClientError> {
+    let region = node.region(RegionName::GLOBAL).without_copies();
+    let first_record = |from| Query::Records { stream: table.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
+    let mut goal = None;
+    loop {
+        let kept = copies.borrow_and_update().clone();
+        match kept {
+            KeptTable::Awaited => {}
+            KeptTable::Absent => return Ok(()),
+            KeptTable::Copied(copy) => {
+                let next = region.page(&first_record(ReadStart::After(copy.revision())), Consistency::Latest).await?;
+                if !next.has_gap && next.records.iter().all(|record| goal.is_some_and(|goal| record.revision > goal)) {
+                    return Ok(());
+                }
+                if goal.is_none() {
+                    goal = Some(region.page(&first_record(ReadStart::Newest), Consistency::Latest).await?.through);
+                }
+            }
+        }
+        copies.changed().await.map_err(|_| ClientError::Unavailable)?;
+    }
+}
