@@ -1,12 +1,12 @@
 //! A DNS server over UDP and TCP. It answers from the current zone, which can be replaced while it runs.
 
 mod bind;
+mod closed_port;
 mod counters;
 mod outside_names;
 mod problems;
 mod query_context;
 mod reflection_limit;
-mod start;
 mod tcp;
 mod udp;
 
@@ -158,7 +158,7 @@ impl Server {
         let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over UDP at {address}")), self.shared.clone());
         self.tasks.spawn(async move {
             if waits_for_zone {
-                start::refuse_until_ready(&udp, address, &shared).await;
+                closed_port::refuse_until_ready(&udp, &shared).await;
             }
             while supervisor.must_restart(udp::serve(&udp, &state, &shared), shared.stopped()).await {}
         });

@@ -4,17 +4,18 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSocketState};
 use rustix::net::addr::SocketAddrArg;
 use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
-use super::Shared;
 use super::query_context::{QueryContext, RecentClients, UdpClient};
 use super::reflection_limit::ReflectionLimiter;
+use super::{Shared, closed_port};
 use crate::answer::{Transport, answer, answer_in_context};
 use crate::zone::Zone;
 
@@ -28,12 +29,27 @@ const BATCHES_PER_TURN: usize = 16;
 const MAX_WAITING: usize = 256;
 /// Maximum size of a query that waits, in bytes.
 const MAX_WAITING_SIZE: usize = 512;
+/// The time for the last responses when the server stops.
+const LAST_ANSWERS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Answers queries on one socket until the server stops.
 pub(super) async fn serve(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
     tokio::select! {
         () = shared.stopped() => {}
         () = answer_all(socket, state, shared) => {}
+    }
+    if closed_port::refuse(socket).await.is_ok() {
+        drop(timeout(LAST_ANSWERS_TIMEOUT, answer_rest(socket, state, shared)).await);
+    }
+}
+
+/// Answers the queries that have arrived. Their clients would ask another server only after seconds.
+async fn answer_rest(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
+    let mut batch = Batch::default();
+    let zone = shared.zone();
+    while let Ok(count) = batch.receive(socket, state) {
+        batch.answer(count, &zone, shared);
+        batch.responder.send_one_by_one(socket, state, shared).await;
     }
 }
 

@@ -187,12 +187,6 @@ impl Zone {
         &self.voters
     }
 
-    /// The number of hosts whose data it has.
-    #[cfg(feature = "io")]
-    pub(crate) fn host_count(&self) -> usize {
-        self.hosts.len()
-    }
-
     fn name_of(&self, node: NodeId) -> Option<&NodeName> {
         let host = self.hosts.get(&node).map(|host| &host.name);
         host.or_else(|| self.servers.get(&node).map(|server| &server.name))
