@@ -41,6 +41,8 @@ pub enum Source {
     OwnServices,
     /// The registry, with the nodes outside the cluster. The driver reports it.
     Registry,
+    /// The first results for the ports of silent hosts. The driver reports it for each incomplete view.
+    Ports,
 }
 
 /// How much a node has of a [`Source`], from worst to best.
@@ -160,7 +162,7 @@ impl Completeness {
         }
         let describe = |source: &Source| {
             let what = match source {
-                Source::Members | Source::Configs | Source::SiteOrder => "the services of some hosts",
+                Source::Members | Source::Configs | Source::SiteOrder | Source::Ports => "the services of some hosts",
                 Source::OwnConfig | Source::OwnServices => "its own services",
                 Source::Registry => "the services in the registry",
             };

@@ -1,6 +1,7 @@
 //! Tells the rule for [completeness](crate::machine::health::completeness) how much this node has of each source of its view.
 
 use bytes::Bytes;
+use hivemind_types::internal::PortTrials;
 
 use crate::cluster_state::ClusterState;
 use crate::machine::health::completeness::{Source, SourceState};
@@ -27,7 +28,9 @@ impl Machine {
             }
         }
         self.completeness.set(source, state);
-        self.completeness.record_progress(self.now.time);
+        if state == SourceState::Missing {
+            self.completeness.record_progress(self.now.time);
+        }
     }
 
     /// Fetches the configs once more if hosts have joined while this node was stopped. Returns whether it does.
@@ -62,6 +65,9 @@ impl Machine {
         self.completeness.set(Source::OwnConfig, stored_if(is_unpublished));
         self.completeness.set(Source::SiteOrder, stored_if(!self.views.has_site_order));
         self.completeness.record_config_count(configs.len(), now);
+        if self.may_have_new_ports() {
+            self.completeness.set(Source::Ports, SourceState::Stored);
+        }
 
         // A node is only in these phases because a member has answered.
         let is_online = self.condition_monitor.last_leader_contact().is_some() || matches!(self.phase, Phase::Joining | Phase::Resyncing);
@@ -81,6 +87,13 @@ impl Machine {
         let state = self.event_log.as_ref()?.cluster_state();
         let is_subscriber = state.member_by_name(&self.profile.name).is_none_or(|own| own.is_subscriber());
         (is_subscriber && state.is_full()).then_some(state)
+    }
+
+    /// Whether the next view can have instances on silent hosts that the driver has not seen.
+    fn may_have_new_ports(&self) -> bool {
+        let changed = &self.views.changed;
+        let Some(view) = self.views.current().filter(|view| PortTrials::of(view).is_some()) else { return false };
+        PortTrials::unheard_hosts(view).any(|host| changed.everything || changed.configs.contains(&host))
     }
 
     /// A cache can lack configs, for example after a crash during the first synchronization.

@@ -484,6 +484,9 @@ impl NodeBuilder {
         if reads_services {
             driver.await_source(Source::Registry, SourceState::Missing);
         }
+        if reads_services && self.keeps_silent_instances {
+            driver.await_source(Source::Ports, SourceState::Stored);
+        }
         // The node offers its stored config as soon as it is a member, which can be long before a role publishes a new one.
         if !chooses_addresses
             && let Some(stored) = driver.own_section(&HostSection::kind())

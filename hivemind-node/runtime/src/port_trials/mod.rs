@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::view::View;
 use hivemind_net::is_local_address;
@@ -72,6 +73,10 @@ impl PortProber {
                 running.spawn(carry_out(trial, is_one_machine));
             }
             self.send_results().await;
+            if planned.as_ref().is_some_and(|view| view.condition.incomplete) {
+                let state = if self.schedule.has_all_results() { SourceState::Current } else { SourceState::Stored };
+                self.node.send_input(MachineInput::SourceChanged { source: Source::Ports, state }).await;
+            }
 
             tokio::select! {
                 () = sleep(ROUND) => {}

@@ -114,6 +114,10 @@ impl Schedule {
         self.hosts.values().flat_map(|host| host.ports.values().filter_map(|port| port.due).chain(host.just_stopped_until)).min()
     }
 
+    pub(super) fn has_all_results(&self) -> bool {
+        self.hosts.values().flat_map(|host| host.ports.values()).all(|port| port.state.is_some())
+    }
+
     pub(super) fn results(&self) -> PortTrials {
         let of_host = |host: &Host| {
             let tried = host.ports.iter().filter_map(|(address, port)| Some((*address, port.state?)));
