@@ -1,4 +1,4 @@
-//! Reports the services that have no healthy instance, and those that run on silent hosts.
+//! Reports the services that have no healthy instance, or that run on silent hosts.
 
 use std::time::Duration;
 

@@ -56,14 +56,6 @@ pub use service_registry::{ResponseFuture, ServiceRegistry};
 pub use shown_url::ShownUrl;
 pub use url::Url;
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::proxy_handle::{ProxyHandle, RouteVerdict, is_server_name_of};
-    pub use crate::readable_routes::readable_routes;
-    pub use crate::route_history::{FormerRoute, Moment, NameHistory, RouteHistory};
-}
-
 /// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
 /// records in them, and DNS servers always answer for them.
 pub const PRIVATE_REVERSE_ZONES: &[&str] = &[

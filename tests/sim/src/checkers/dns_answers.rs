@@ -1,5 +1,5 @@
 //! S5: a member disappears from a view or from DNS only because of a committed event or its own newer config. While no daemon of
-//! a service is heard, its hosts with open ports stay even then.
+//! a service is up, its hosts with open ports stay even then.
 
 use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::view::View;

@@ -8,7 +8,7 @@ use crate::{HealthStatus, WhenAllFail};
 /// What is known about an instance that clients may get. Better ones sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
-    /// It has no check, or a fresh result that does not fail. Its host is heard, or has just announced a restart and the port is open.
+    /// It has no check, or a fresh result that does not fail. Its host is up, or has just announced a restart and the port is open.
     Healthy,
     /// The same, but it has failed repeatedly.
     Flapping,
@@ -28,7 +28,7 @@ impl Standing {
         instance.standing
     }
 
-    /// The standing of an instance on a host that is heard.
+    /// The standing of an instance on a host that is up.
     pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
         let standing = if services.awaits_check(entry) {
             Standing::Unconfirmed
@@ -70,7 +70,7 @@ impl Standing {
     }
 }
 
-/// The number of instances with each standing, among those that a client could use.
+/// The number of instances with each standing, at one name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally([u32; 6]);
 

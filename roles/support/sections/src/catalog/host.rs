@@ -18,7 +18,7 @@ use crate::{Health, HostSection, Section as _, SectionError, Service};
 
 /// How suitable an instance of a service is, by its check and the state of its host.
 ///
-/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also knows those that flap, and the ports of silent hosts.
+/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also considers flapping, and the ports of silent hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Readiness {
     /// The host is up, and the health check does not fail.

@@ -32,7 +32,7 @@ pub struct SilentHost {
 }
 
 impl SilentHost {
-    /// `None` if the host is heard, drained or gone, if its machine shuts down, or if this node tries no ports.
+    /// `None` if the host is up, drained or gone, if its machine shuts down, or if this node tries no ports.
     pub fn of(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         PortTrials::of(viewpoint.view())?;
         Self::find(viewpoint, node)
