@@ -39,6 +39,9 @@ pub struct NearRoutes {
     /// Since when each host has published its routes.
     #[serde(default)]
     pub(crate) histories: BTreeMap<NodeName, Arc<RouteHistory>>,
+    /// The hosts that went down before they published a history.
+    #[serde(default)]
+    pub(crate) down_without_history: BTreeSet<NodeName>,
     /// The hosts with an invalid section and no earlier one. Their routes only keep requests away from other services.
     #[serde(default)]
     pub(crate) placeholders: BTreeSet<NodeName>,

@@ -4,8 +4,8 @@
 //! 2. A route that the owner has changed or removed stays while other hosts still publish it, unless only the new one works.
 //! 3. If the certificate of that route is not usable, a route to the same service with a usable one replaces it.
 //!
-//! The ages come from the [history](hivemind_sections::internal::RouteHistory) that each host publishes. They do not depend on whether a
-//! host is up, or on what this proxy has seen before.
+//! The ages come from the [history](hivemind_sections::internal::RouteHistory) that each host publishes. They do not depend on
+//! what this proxy has seen before.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
@@ -32,6 +32,8 @@ pub(crate) struct Claim<'a> {
     /// Whether it is from an invalid section, and only keeps its requests away from other services.
     pub(crate) is_placeholder: bool,
     history: Option<&'a NameHistory>,
+    /// No route is older than its host. So the routes of 0.1.2 keep their order.
+    earliest: Moment,
 }
 
 impl Claim<'_> {
@@ -40,17 +42,12 @@ impl Claim<'_> {
         self.history.and_then(|history| history.paths.get(&*self.path)).copied().unwrap_or_default()
     }
 
-    /// No route is older than its host. So the routes of 0.1.2 keep their order.
-    fn joined(&self) -> Moment {
-        Moment { index: self.host.joined, time: 0 }
-    }
-
     fn name_since(&self) -> Moment {
-        self.history.map(|history| history.since).unwrap_or_default().max(self.joined())
+        self.history.map(|history| history.since).unwrap_or_default().max(self.earliest)
     }
 
     fn path_since(&self) -> Moment {
-        self.published().max(self.joined())
+        self.published().max(self.earliest)
     }
 
     fn unchanged_since(&self) -> Moment {
@@ -118,6 +115,7 @@ pub(crate) fn winning_claims<'a>(
     let resources = Resources { services, exclusions };
     let mut winners = Vec::new();
     for (name, mut claims) in allowed_claims(data, near, publishers, findings) {
+        keep_former_successors(&mut claims, near);
         let name_owner = claims.iter().min_by_key(|claim| claim.name_since()).expect("each name has a claim").clone();
         let is_shared = publishers.covers(&absolute(name));
         claims.sort_by_cached_key(|claim| (claim.path.clone(), claim.path_since()));
@@ -140,6 +138,16 @@ pub(crate) fn winning_claims<'a>(
     winners
 }
 
+/// Version 0.1.2 passed a name on while its host was down, and an upgrade must not undo that. So a host that went down with that
+/// version ranks after the other routes from before the upgrade.
+fn keep_former_successors(claims: &mut [Claim<'_>], near: &NearRoutes) {
+    let undated = claims.iter().filter(|claim| claim.published() == Moment::default());
+    let Some(index) = undated.map(|claim| claim.host.joined).max() else { return };
+    for claim in claims.iter_mut().filter(|claim| near.down_without_history.contains(&claim.host.host)) {
+        claim.earliest = Moment { index, time: 1 };
+    }
+}
+
 /// The claims that `publishers` allows, by server name. The oldest members are first.
 fn allowed_claims<'a>(
     data: &'a ProxyData,
@@ -156,6 +164,7 @@ fn allowed_claims<'a>(
         }
         let near_positions = near.positions.get(&host.host);
         let host_options = near.options.get(&host.host);
+        let earliest = Moment { index: host.joined, time: 0 };
         let histories = near.histories.get(&host.host);
         for (position, route) in host.section.routes.iter().enumerate() {
             let is_near = near_positions.is_some_and(|positions| positions.contains(&position));
@@ -164,7 +173,7 @@ fn allowed_claims<'a>(
             let Some(path) = route.decoded_path() else { continue };
             for name in &route.names {
                 let history = histories.and_then(|histories| histories.name(name));
-                let claim = Claim { name, path: path.clone(), host, route, options, is_near, is_placeholder, history };
+                let claim = Claim { name, path: path.clone(), host, route, options, is_near, is_placeholder, history, earliest };
                 if may_publish(publishers, &host.host, name) {
                     claims.entry(name).or_default().push(claim);
                 } else {

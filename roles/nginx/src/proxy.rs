@@ -98,7 +98,7 @@ impl Apply<ProxyState> for Proxy {
         let target = match self.installed_by.take().expect("the role is started once") {
             InstalledBy::Daemon(installer) => Target::Own(installer),
             InstalledBy::Service(content) => {
-                Target::Service(ServiceClient::new(content, self.clients.clone(), &node.data_dir.unwrap_or_default()))
+                Target::Service(Box::new(ServiceClient::new(content, self.clients.clone(), &node.data_dir.unwrap_or_default())))
             }
         };
         let (sender, states) = watch::channel(Arc::default());
@@ -220,7 +220,7 @@ impl Routing {
 /// What installs the configurations.
 enum Target {
     Own(Box<Installer>),
-    Service(ServiceClient),
+    Service(Box<ServiceClient>),
 }
 
 impl Target {

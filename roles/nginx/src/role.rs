@@ -52,6 +52,7 @@ struct HostOptions {
     near: BTreeSet<usize>,
     others: BTreeMap<usize, RouteOptions>,
     history: Arc<RouteHistory>,
+    is_down_without_history: bool,
     /// Whether the routes are only the names and paths of an invalid section.
     is_placeholder: bool,
 }
@@ -85,6 +86,9 @@ impl ProxyState {
         for (node, options) in &self.route_options {
             let Some(host) = self.hosts.get(node) else { continue };
             near.histories.insert(host.host.clone(), Arc::clone(&options.history));
+            if options.is_down_without_history {
+                near.down_without_history.insert(host.host.clone());
+            }
             if options.is_placeholder {
                 near.placeholders.insert(host.host.clone());
             }
@@ -220,13 +224,20 @@ fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Op
         return None;
     }
     let history = Arc::new(RouteHistory::of(&section.body));
+    let is_down_without_history = !view.configs.contains_key(&node) && *history == RouteHistory::default();
     let (section, options, error) = match HttpRoutes::decode(&section.body) {
-        Ok(routes) => {
-            (Arc::new(routes.section), HostOptions { near: routes.near, others: routes.options, history, is_placeholder: false }, None)
-        }
+        Ok(routes) => (
+            Arc::new(routes.section),
+            HostOptions { near: routes.near, others: routes.options, history, is_down_without_history, is_placeholder: false },
+            None,
+        ),
         Err(error) => {
             let routes = last.cloned().unwrap_or_else(|| Arc::new(readable_routes(&section.body)));
-            (routes, HostOptions { history, is_placeholder: true, ..HostOptions::default() }, Some(error.to_string()))
+            (
+                routes,
+                HostOptions { history, is_down_without_history, is_placeholder: true, ..HostOptions::default() },
+                Some(error.to_string()),
+            )
         }
     };
     let host = HostRoutes { host: member.name.clone(), joined: member.first_joined.0, section, error };

@@ -73,6 +73,14 @@ impl Cluster {
         self.update(host);
     }
 
+    fn fail(&mut self, host: u64) {
+        let reason = LeaveReason::Failed { reporters: vec![id(1)] };
+        apply(&mut self.view.cluster_state, &Event::Left { node: id(host), reason, listed: Vec::new() });
+        let last = self.view.configs.remove_with_key(&id(host));
+        self.view.set_last_configs(last.into_iter().collect());
+        self.update(host);
+    }
+
     fn update(&mut self, host: u64) {
         let changed = ViewChanges { configs: [id(host)].into_iter().collect(), ..ViewChanges::default() };
         self.state = Nginx.update(&self.view, &changed, &self.state);
@@ -108,11 +116,7 @@ fn a_host_that_is_down_keeps_its_names_paths_and_certificates_until_it_is_evicte
         cluster.settings.publishers = PublisherRules::parse(&["b.org h?"]).unwrap();
         cluster.publish(4, &["pay.a.org / pay good", "b.org /api/ pay"]);
         cluster.publish(2, &["*.a.org / web", "b.org / web", "pay.a.org / web"]);
-        let reason = LeaveReason::Failed { reporters: vec![id(1)] };
-        apply(&mut cluster.view.cluster_state, &Event::Left { node: id(4), reason, listed: Vec::new() });
-        let last = cluster.view.configs.remove_with_key(&id(4));
-        cluster.view.set_last_configs(last.into_iter().collect());
-        cluster.update(4);
+        cluster.fail(4);
         cluster.expect(&["*.a.org / web", "b.org / web", "b.org /api/ 503", "pay.a.org / 503 good"], 2);
         apply(&mut cluster.view.cluster_state, &Event::AbsentHostEvicted { key: owner.key, name: owner.name });
         cluster.update(4);
@@ -161,6 +165,22 @@ fn an_upgrade_changes_no_owner_in_any_order() {
             cluster.publish(host, &[&format!("a.org / s{host}")]);
             cluster.expect(&["a.org / s2"], 1);
         }
+    }
+}
+
+#[test]
+fn a_host_that_went_down_before_its_upgrade_gives_way_only_to_routes_of_that_time() {
+    for (is_upgraded, expected) in [(false, "a.org / next"), (true, "a.org / 503")] {
+        let mut cluster = Cluster::new();
+        let routes = ["a.org / web", "b.org / web"];
+        cluster.publish_section(2, http(&routes));
+        cluster.publish_section(3, http(&["a.org / next"]));
+        if is_upgraded {
+            cluster.publish(2, &routes);
+        }
+        cluster.fail(2);
+        cluster.publish(3, &["a.org / next", "b.org / next"]);
+        cluster.expect(&[expected, "b.org / 503"], 3);
     }
 }
 
