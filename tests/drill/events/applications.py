@@ -54,6 +54,10 @@ class ApplicationFlaps(ApplicationEvent):
         for _ in range(self.seconds // (2 * FLAP)):
             ApplicationCrashes(self.layout, self.subject, FLAP).happen(company, costs)
             time.sleep(FLAP)
+        # Otherwise, the repaired instance stays out for minutes.
+        costs.absence_of([self.instance])
+        for verb in ("drain", "resume"):
+            company.machines[self.instance.host].hivemind("service", verb, self.instance.service.name)
 
 
 @contextlib.contextmanager
