@@ -33,6 +33,8 @@ class Application:
     def start(self) -> None:
         with self._network.entered():
             self._listener = socket.create_server(("0.0.0.0", self.instance.port))
+        # The kernel holds a connection back until its request is there, which is one packet. So a paused client blocks no other.
+        self._listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 60)
         threading.Thread(target=self._accept, args=[self._listener], daemon=True).start()
 
     def crash(self) -> None:
@@ -45,19 +47,16 @@ class Application:
         with listener, contextlib.suppress(OSError):
             while True:
                 connection, _ = listener.accept()
-                threading.Thread(target=self._answer, args=[connection], daemon=True).start()
+                with connection, contextlib.suppress(OSError):
+                    self._answer(connection)
 
     def _answer(self, connection: socket.socket) -> None:
-        connection.settimeout(30)
-        with contextlib.suppress(OSError), connection, connection.makefile() as request:
-            first_line = request.readline()
-            while request.readline().strip():
-                pass
-            if first_line.startswith("POST"):
-                self._deploy(first_line.split()[1].removeprefix("/"))
-            status = self._status()
-            body = self.instance.name
-            connection.sendall(f"HTTP/1.0 {status.value} {status.phrase}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        request = connection.recv(4096, socket.MSG_DONTWAIT).decode()
+        if request.startswith("POST"):
+            self._deploy(request.split()[1].removeprefix("/"))
+        status = self._status()
+        body = self.instance.name
+        connection.sendall(f"HTTP/1.0 {status.value} {status.phrase}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
 
     def _deploy(self, release: str) -> None:
         self._ready_at = time.monotonic() + WARM_UP

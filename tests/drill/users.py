@@ -10,10 +10,12 @@ from typing import Self
 
 from .layout import Service
 from .office import Office
-from .record import Record, Request, Span
+from .record import Note, Record, Request, Span
 from .works import WORKS, Work
 
 MAX_THREADS = 1000
+#: A thread that wakes this many seconds late is in the timeline. That excuses nothing, but explains a timeout.
+STALL = 2
 
 
 class Users:
@@ -49,11 +51,18 @@ class Users:
         def loop() -> None:
             with office.network.entered():
                 # With equal pauses, all loops would miss the same moments.
-                while not self._is_over.wait(pause * random.uniform(0.5, 1.5)):
+                while not self._ends_within(pause * random.uniform(0.5, 1.5)):
                     action()
 
         assert len(self._loops) < MAX_THREADS
         self._loops.append(self._pool.submit(loop))
+
+    def _ends_within(self, seconds: float) -> bool:
+        due = self.now() + seconds
+        is_over = self._is_over.wait(seconds)
+        if (delay := self.now() - due) > STALL:
+            self._record.timeline.append(Note(due, f"the drill itself stalls for {delay:.1f} s; this machine is too busy"))
+        return is_over
 
     def _request(self, office: Office, work: Work, service: Service) -> None:
         start = self.now()

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterable
 
-from harness import CommandError
+from harness import CommandError, until
 
 from ..application import BROKEN, GOOD, Application, deploy_command
 from ..company import DEPLOYER, Company
 from ..costs import Costs
 from ..layout import Layout, Service, Source
-from ..machine import route
+from ..machine import Machine, route
 from ..works import PAGE
 from .applications import dead
 from .event import Event, HostEvent, Part
@@ -118,7 +118,7 @@ class HostReplaced(HostEvent):
 
 
 class Rotation(Event):
-    """Replaces the certificate authority, and the secret for rollouts."""
+    """Replaces the certificate authority and the secret for rollouts, as after a theft."""
 
     kind = "rotation"
     durations = (5,)
@@ -130,5 +130,11 @@ class Rotation(Event):
         return self.layout.sites.values()
 
     def happen(self, company: Company, costs: Costs) -> None:
+        def has_renewed(machine: Machine) -> bool:
+            authority = machine.api("ca")
+            return "former" in authority and authority["issued_own_certificate"]
+
         company.administer("ca", "rotate")
+        until(lambda: all(map(has_renewed, company.machines.values())))
+        company.administer("ca", "retire", "--now")
         company.credential(DEPLOYER).write_text(company.administer("credential", "rotate", DEPLOYER, "--overlap", "0s"))
