@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::ids::{NodeId, NodeName};
-use crate::view::View;
+use crate::ids::NodeName;
 
 /// All results of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,37 +35,4 @@ pub enum PortState {
     Closed,
     /// The node could not try it in time.
     Unknown,
-}
-
-impl PortTrials {
-    /// The results in a view. `None` if its node tries no ports.
-    pub fn of(view: &View) -> Option<&Self> {
-        view.cluster_state.local.port_trials.as_deref()
-    }
-
-    /// Replaces the results in a view.
-    pub fn set(view: &mut View, trials: Option<Arc<Self>>) {
-        view.cluster_state.local.port_trials = trials;
-    }
-
-    /// The hosts that restart, are unreachable, or are down. A host can occur several times.
-    pub fn unheard_hosts(view: &View) -> impl Iterator<Item = NodeId> {
-        let state = &view.cluster_state;
-        let down = state.absent_by_id().keys().chain(view.last_configs().keys());
-        view.unreachable.iter().chain(state.restarting().keys()).chain(down).copied()
-    }
-
-    /// The hosts for which these results may mean something else than the `former` ones. A host can occur several times.
-    pub fn changed_hosts(&self, former: Option<&Self>, view: &View) -> Vec<NodeId> {
-        if former.is_some_and(|former| std::ptr::eq(former, self)) {
-            return Vec::new();
-        }
-        let names = self.hosts.keys().chain(former.into_iter().flat_map(|former| former.hosts.keys()));
-        let changed = names.filter(|name| self.hosts.get(*name) != former.and_then(|former| former.hosts.get(*name)));
-        let mut hosts: Vec<NodeId> = changed.filter_map(|name| view.cluster_state.host_by_name(name)).map(|host| host.node).collect();
-        if former.is_none_or(|former| former.is_starting != self.is_starting || former.routed_services != self.routed_services) {
-            hosts.extend(Self::unheard_hosts(view));
-        }
-        hosts
-    }
 }

@@ -7,6 +7,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
+use crate::port_trials::PortTrials;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;
@@ -146,6 +147,40 @@ impl View {
         } else {
             Availability::Down
         }
+    }
+}
+
+// These are not methods of the view, because programs are not offered them.
+impl PortTrials {
+    /// The results in a view. `None` if its node tries no ports.
+    pub fn of(view: &View) -> Option<&Self> {
+        view.cluster_state.local.port_trials.as_deref()
+    }
+
+    /// Replaces the results in a view.
+    pub fn set(view: &mut View, trials: Option<Arc<Self>>) {
+        view.cluster_state.local.port_trials = trials;
+    }
+
+    /// The hosts that restart, are unreachable, or are down. A host can occur several times.
+    pub fn unheard_hosts(view: &View) -> impl Iterator<Item = NodeId> {
+        let state = &view.cluster_state;
+        let down = state.absent_by_id().keys().chain(view.last_configs().keys());
+        view.unreachable.iter().chain(state.restarting().keys()).chain(down).copied()
+    }
+
+    /// The hosts for which these results may mean something else than the `former` ones. A host can occur several times.
+    pub fn changed_hosts(&self, former: Option<&Self>, view: &View) -> Vec<NodeId> {
+        if former.is_some_and(|former| std::ptr::eq(former, self)) {
+            return Vec::new();
+        }
+        let names = self.hosts.keys().chain(former.into_iter().flat_map(|former| former.hosts.keys()));
+        let changed = names.filter(|name| self.hosts.get(*name) != former.and_then(|former| former.hosts.get(*name)));
+        let mut hosts: Vec<NodeId> = changed.filter_map(|name| view.cluster_state.host_by_name(name)).map(|host| host.node).collect();
+        if former.is_none_or(|former| former.is_starting != self.is_starting || former.routed_services != self.routed_services) {
+            hosts.extend(Self::unheard_hosts(view));
+        }
+        hosts
     }
 }
 

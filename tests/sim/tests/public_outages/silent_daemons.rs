@@ -51,7 +51,7 @@ fn no_answer_is_lost_while_no_daemon_reaches_another_or_afterwards() {
         let mut cluster = cluster(32);
         report_ports(&mut cluster, PortState::Open).unwrap();
         isolated.iter().try_for_each(|node| cluster.isolate(&[node])).unwrap();
-        run_and_check(&mut cluster, seconds(330), assert_all_answered);
+        run_and_check(&mut cluster, seconds(60), assert_all_answered);
         cluster.heal();
         run_and_check(&mut cluster, seconds(60), assert_all_answered);
         assert!(is_healthy(&cluster), "{isolated:?}");

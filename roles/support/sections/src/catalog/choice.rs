@@ -1,9 +1,10 @@
 //! Chooses among the instances of a service. DNS, nginx, lists, templates and programs all ask [`Tally::serves`].
 
+use hivemind_types::view::Availability;
+
 use super::entry::ServiceEntry;
-use super::host::{CatalogInstance, Readiness};
 use super::host_services::HostServices;
-use crate::{HealthStatus, WhenAllFail};
+use crate::{HealthStatus, Service, WhenAllFail};
 
 /// What is known about an instance that clients may get. Better ones sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,11 +24,6 @@ pub enum Standing {
 }
 
 impl Standing {
-    /// `None` if clients never get the instance.
-    pub fn of(instance: &CatalogInstance<'_>) -> Option<Self> {
-        instance.standing
-    }
-
     /// The standing of an instance on a host that is up.
     pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
         let standing = if services.awaits_check(entry) {
@@ -67,6 +63,37 @@ impl Standing {
             Standing::Unconfirmed | Standing::Doubtful => Readiness::Doubtful,
             Standing::Silent | Standing::Down => Readiness::Down,
         }
+    }
+}
+
+/// How suitable an instance of a service is, by its check and the state of its host.
+///
+/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also considers flapping, and the ports of silent hosts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Readiness {
+    /// The host is up, and the health check does not fail.
+    Ready,
+    /// The health check fails, or the host restarts.
+    Doubtful,
+    /// The host is down.
+    Down,
+}
+
+impl Readiness {
+    /// The readiness of services without a health check on a host. `None` if the host is drained: clients never get these.
+    pub fn of_host(availability: Availability) -> Option<Self> {
+        match availability {
+            Availability::Up => Some(Readiness::Ready),
+            Availability::Restarting => Some(Readiness::Doubtful),
+            Availability::Down => Some(Readiness::Down),
+            Availability::Drained => None,
+        }
+    }
+
+    /// The readiness of a service on a host with this readiness. `None` if clients never get it.
+    pub fn of_service(self, service: &Service) -> Option<Self> {
+        let standing = Standing::of_entry(&HostServices::default(), &service.clone().into())?;
+        Some(standing.on_host(self).readiness())
     }
 }
 

@@ -5,47 +5,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
-use hivemind_types::view::{Availability, View};
+use hivemind_types::view::View;
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 
-use super::choice::Standing;
+use super::choice::{Readiness, Standing};
 use super::entry::ServiceEntry;
 use super::host_services::HostServices;
 use super::placement::{Placement, Viewpoint, is_absent};
 use super::registry_host::{OutsideNode, RegistryHost};
-use crate::{Health, HostSection, Section as _, SectionError, Service};
-
-/// How suitable an instance of a service is, by its check and the state of its host.
-///
-/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also considers flapping, and the ports of silent hosts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Readiness {
-    /// The host is up, and the health check does not fail.
-    Ready,
-    /// The health check fails, or the host restarts.
-    Doubtful,
-    /// The host is down.
-    Down,
-}
-
-impl Readiness {
-    /// The readiness of services without a health check on a host. `None` if the host is drained: clients never get these.
-    pub fn of_host(availability: Availability) -> Option<Self> {
-        match availability {
-            Availability::Up => Some(Readiness::Ready),
-            Availability::Restarting => Some(Readiness::Doubtful),
-            Availability::Down => Some(Readiness::Down),
-            Availability::Drained => None,
-        }
-    }
-
-    /// The readiness of a service on a host with this readiness. `None` if clients never get it.
-    pub fn of_service(self, service: &Service) -> Option<Self> {
-        let standing = Standing::of_entry(&HostServices::default(), &service.clone().into())?;
-        Some(standing.on_host(self).readiness())
-    }
-}
+use crate::{Health, HostSection, Section as _, SectionError};
 
 /// A host with what it publishes, and what the registry has for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,7 +55,7 @@ pub struct CatalogInstance<'a> {
     pub health: Option<Health>,
     /// `None` if clients never get it.
     pub readiness: Option<Readiness>,
-    pub(super) standing: Option<Standing>,
+    standing: Option<Standing>,
 }
 
 impl CatalogHost {
@@ -262,6 +231,13 @@ impl CatalogInstance<'_> {
     /// Whether it has only private addresses on another ship.
     pub fn is_withheld(&self) -> bool {
         self.addresses.is_empty() && !self.withheld_addresses.is_empty()
+    }
+}
+
+impl Standing {
+    /// `None` if clients never get the instance.
+    pub fn of(instance: &CatalogInstance<'_>) -> Option<Self> {
+        instance.standing
     }
 }
 

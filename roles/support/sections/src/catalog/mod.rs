@@ -20,8 +20,9 @@ pub(crate) mod trial_plan;
 
 pub use change::{Change, ChangeRequest, ChangeResponse, Requester, RolloutStage, ServiceRequestError, Target};
 pub use check::{CheckSpec, CheckState, Probe, Redirects, UrlProbe};
+pub use choice::Readiness;
 pub use entry::{CheckKey, Registration, ServiceEntry, ServiceKey};
-pub use host::{CatalogHost, CatalogInstance, Readiness, name_of_address};
+pub use host::{CatalogHost, CatalogInstance, name_of_address};
 pub use host_services::HostServices;
 pub use placement::{Distance, Placement, Viewpoint, is_absent, is_site_local, nearest};
 pub use registry_host::{OutsideNode, RegistryHost};

@@ -85,7 +85,7 @@ impl SilentHost {
             let entry = instance.entry;
             let port = SocketAddr::new(*instance.addresses.first()?, entry.port);
             // A former primary accepts connections too.
-            let may_stay = instance.standing?.passes() && entry.when_all_fail != WhenAllFail::Empty;
+            let may_stay = Standing::of(&instance)?.passes() && entry.when_all_fail != WhenAllFail::Empty;
             // Another port may use UDP, or its server may count an empty connection as an attack.
             let expects_connections = self.last_heard.services.checks_port_of(entry) || routed.contains(&entry.label());
             (may_stay && expects_connections && self.is_reached_at(port)).then_some((port, instance))
