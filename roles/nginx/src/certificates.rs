@@ -10,8 +10,8 @@ use hivemind_types::text_file;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::time::ASN1Time;
 
-use crate::config::Certificate;
-use crate::render::short_hash;
+use crate::hash::short_hash;
+use crate::settings::Certificate;
 
 /// Operators are warned this long before a certificate expires, in seconds: 7 days. If it is valid for less than 28 days in total, they are
 /// warned in the last quarter.

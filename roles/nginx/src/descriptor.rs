@@ -6,11 +6,11 @@ use std::time::Duration;
 use hivemind_sections::{PublisherRules, dns_names};
 use hivemind_types::role::{InstalledRole, Role as _, RoleDescriptor, RoleSettings, Setting, SettingError, SettingValue};
 
-use crate::config::{ConfigSettings, DEFAULT_MAX_UPLOAD};
 use crate::install::{InstallFiles, Installer};
 use crate::options::ClientSettings;
 use crate::proxy::{Delays, InstalledBy, Proxy};
 use crate::role::Nginx;
+use crate::settings::{ConfigSettings, DEFAULT_MAX_UPLOAD};
 
 /// The role `nginx`: sends HTTP requests to the services of the cluster.
 pub const ROLE: RoleDescriptor =

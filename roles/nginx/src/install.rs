@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::certificates::Certificates;
-use crate::config::{ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
+use crate::config::ProxyConfig;
 use crate::data::{HostRoutes, NearRoutes, ProxyData};
 use crate::incremental_render::IncrementalRenderer;
 use crate::main_file::MainFile;
@@ -23,6 +23,7 @@ use crate::options::{ClientSettings, TemplateOptions};
 use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
 use crate::route_faults::RouteFaults;
+use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
 use crate::{ignored_options, old_workers};
 
 /// How long nginx may take to start a worker with the new configuration.

@@ -9,14 +9,17 @@
 //!
 //! Only the last step has effects. It needs the feature `io`. `docs/reference/nginx.md` is the manual.
 
+mod backends;
 #[cfg(feature = "io")]
 mod certificates;
+mod claim;
 mod config;
 mod data;
 #[cfg(feature = "io")]
 mod descriptor;
 #[cfg(feature = "io")]
 mod handle;
+mod hash;
 #[cfg(feature = "io")]
 mod ignored_options;
 mod incremental_render;
@@ -41,9 +44,10 @@ mod second_try;
 mod servers;
 #[cfg(feature = "io")]
 mod service;
+mod settings;
 mod upstreams;
 
-pub use config::{Certificate, ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
+pub use config::ProxyConfig;
 pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 #[cfg(feature = "io")]
 pub use descriptor::{DEFAULT_CERTIFICATES, ROLE};
@@ -61,3 +65,4 @@ pub use render::{ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, rende
 pub use role::{Nginx, ProxyState};
 #[cfg(feature = "io")]
 pub use service::{RESPONSE_FILE, serve_requests};
+pub use settings::{Certificate, ConfigSettings, Exclusions, RefusedRoutes};

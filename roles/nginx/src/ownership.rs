@@ -7,67 +7,16 @@
 //! The ages come from the [history](hivemind_sections::internal::RouteHistory) that each host publishes. They do not depend on
 //! what this proxy has seen before.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
 
-use hivemind_sections::internal::{Moment, NameHistory};
-use hivemind_sections::{HttpRoute, PublisherRules, RouteOptions};
+use hivemind_sections::PublisherRules;
+use hivemind_sections::internal::Moment;
 use hivemind_types::ids::NodeName;
 
-use crate::config::Exclusions;
-use crate::data::{HostRoutes, NearRoutes, ProxyData};
+use crate::claim::Claim;
+use crate::data::{NearRoutes, ProxyData};
 use crate::route_faults::Findings;
-
-/// The route of one host at one server name.
-#[derive(Clone)]
-pub(crate) struct Claim<'a> {
-    pub(crate) name: &'a str,
-    /// The path without escapes.
-    pub(crate) path: Cow<'a, str>,
-    pub(crate) host: &'a HostRoutes,
-    pub(crate) route: &'a HttpRoute,
-    /// A winning claim also has the options of the equal ones.
-    pub(crate) options: RouteOptions,
-    pub(crate) is_near: bool,
-    /// Whether it is from an invalid section, and only keeps its requests away from other services.
-    pub(crate) is_placeholder: bool,
-    history: Option<&'a NameHistory>,
-    /// No route is older than its host. So the routes of 0.1.2 keep their order.
-    earliest: Moment,
-}
-
-impl Claim<'_> {
-    /// When the host first published this path. The earliest moment for a route of 0.1.2.
-    pub(crate) fn published(&self) -> Moment {
-        self.history.and_then(|history| history.paths.get(&*self.path)).copied().unwrap_or_default()
-    }
-
-    fn name_since(&self) -> Moment {
-        self.history.map(|history| history.since).unwrap_or_default().max(self.earliest)
-    }
-
-    fn path_since(&self) -> Moment {
-        self.published().max(self.earliest)
-    }
-
-    fn unchanged_since(&self) -> Moment {
-        let former = self.history.iter().flat_map(|history| &history.former).filter(|former| former.path == self.path);
-        former.map(|former| former.until).fold(self.path_since(), Moment::max)
-    }
-
-    /// Whether the host has served this route together with the owner, before the owner changed it.
-    fn continues_route_of(&self, owner: &Claim<'_>) -> bool {
-        let mut former = owner.history.iter().flat_map(|history| &history.former);
-        former.any(|former| former.is_like(self.route) && self.unchanged_since() < former.until)
-    }
-
-    fn has_same_route(&self, other: &Claim<'_>) -> bool {
-        self.route.service == other.route.service
-            && self.route.certificate == other.route.certificate
-            && self.route.headers == other.route.headers
-            && self.options.grpc == other.options.grpc
-    }
-}
+use crate::settings::Exclusions;
 
 /// What a route needs in order to work on this proxy.
 struct Resources<'a> {

@@ -9,8 +9,8 @@ use std::{fs, io};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep};
 
-use crate::config::ConfigSettings;
 use crate::install::{InstallFiles, Installer};
+use crate::settings::ConfigSettings;
 
 /// How long nginx may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(10);

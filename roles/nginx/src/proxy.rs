@@ -12,7 +12,6 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
-use crate::config::ConfigSettings;
 use crate::data::{NearRoutes, ProxyData};
 use crate::handle::{Handle, InstalledRoutes};
 use crate::install::{InstallError, Installed, Installer};
@@ -22,6 +21,7 @@ use crate::render::RenderError;
 use crate::role::ProxyState;
 use crate::route_faults::RouteFaults;
 use crate::service::{ServiceClient, check_service};
+use crate::settings::ConfigSettings;
 
 /// A removed instance waits at most this long, whatever the settings say: it may fail requests.
 const REMOVAL_DELAY: Duration = Duration::from_millis(20);

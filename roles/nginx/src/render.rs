@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_template::{Template, TemplateError};
-use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 use crate::config::ProxyConfig;
+use crate::hash::short_hash;
 
 /// The server name at which nginx returns the generation of its configuration.
 pub(crate) const GENERATION_NAME: &str = "hivemind-generation.invalid";
@@ -62,12 +62,4 @@ pub(crate) fn with_generation(mut text: String, config: &ProxyConfig) -> ConfigT
          access_log off;\n    return 200 {generation};\n}}\n"
     );
     ConfigText { text, generation }
-}
-
-/// The first 8 bytes of the SHA-256 hash, in hexadecimal.
-pub(crate) fn short_hash(bytes: &[u8]) -> String {
-    Sha256::digest(bytes)[..8].iter().fold(String::new(), |mut hex, byte| {
-        let _ = write!(hex, "{byte:02x}");
-        hex
-    })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
-use crate::ownership::Claim;
+use crate::claim::Claim;
 
 /// The reasons, by server name and path: `example.org/api/`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -18,9 +18,9 @@ use std::net::IpAddr;
 use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
+use crate::backends::{Backend, Backends};
 use crate::data::Layout;
-use crate::render::short_hash;
-use crate::upstreams::{Backend, Backends};
+use crate::hash::short_hash;
 
 /// nginx divides requests in steps of 0.01 %.
 const SHARE_STEPS: u64 = 10_000;

@@ -6,9 +6,10 @@ use hivemind_sections::internal::is_server_name_of;
 use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
-use crate::config::{Certificate, Exclusions, RefusedRoutes};
-use crate::ownership::{Claim, how_to_free};
+use crate::claim::Claim;
+use crate::ownership::how_to_free;
 use crate::route_faults::Findings;
+use crate::settings::{Certificate, Exclusions, RefusedRoutes};
 use crate::upstreams::{Target, Upstreams};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]

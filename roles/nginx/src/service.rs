@@ -15,11 +15,11 @@ use rustix::fs::OFlags;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use crate::config::ConfigSettings;
 use crate::data::{NearRoutes, ProxyData};
 use crate::install::{InstallError, InstallFiles, Installed, Installer};
 use crate::options::ClientSettings;
 use crate::route_faults::RouteFaults;
+use crate::settings::ConfigSettings;
 
 /// The name of the request in the data folder.
 const REQUEST_FILE: &str = "nginx-request.json";
