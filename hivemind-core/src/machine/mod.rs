@@ -65,7 +65,7 @@ mod cluster_state_cache;
 mod effect_queue;
 mod frames;
 pub(crate) mod health;
-mod interface;
+pub(crate) mod interface;
 mod lifecycle;
 mod recovery;
 mod requests;

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | current | at once |
 //! | stored | after a moment, in which the cluster can send newer data |
-//! | missing | when no more data arrives. The source is a problem until it does |
+//! | missing | after a time without progress. The source is a problem until it arrives |
 //!
 //! A node that knows no other host stays incomplete. Its roles would take the cluster for empty.
 
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::ids::Index;
+use crate::machine::interface::source::{Source, SourceState};
 use crate::time::Time;
 
 /// The time after which a node uses its stored copies if it hears no leader.
@@ -24,38 +25,6 @@ const STORED_PATIENCE: Duration = Duration::from_millis(2_500);
 const MISSING_PATIENCE: Duration = Duration::from_secs(10);
 /// Progress prolongs the wait up to this time.
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
-
-/// A part of the view that arrives by itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum Source {
-    /// The events of the cluster.
-    Members,
-    /// The configs of the other hosts.
-    Configs,
-    /// The latest config that this node has published.
-    OwnConfig,
-    /// The order of the other sites by their distance.
-    SiteOrder,
-    /// The host files and registered instances of this host. The driver reports it.
-    OwnServices,
-    /// The registry, with the nodes outside the cluster. The driver reports it.
-    Registry,
-    /// The first results for the ports of silent hosts. The driver reports it for each incomplete view.
-    Ports,
-}
-
-/// How much a node has of a [`Source`], from worst to best.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum SourceState {
-    /// Nothing, or only a part.
-    Missing,
-    /// Enough for answers, but it may be old.
-    Stored,
-    /// All that the cluster had at the start.
-    Current,
-}
 
 #[derive(Clone, Copy, Debug)]
 struct Wait {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
-use crate::machine::health::completeness::{Source, SourceState};
+use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
 use crate::message::GroupRequest;
 use crate::problem::Finding;

@@ -3,4 +3,5 @@
 pub(super) mod effect;
 pub(super) mod input;
 pub(super) mod queries;
+pub(crate) mod source;
 pub(super) mod status;

@@ -12,7 +12,7 @@ use crate::groups::GroupsOutput;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::machine::effect_queue::AfterWrite;
-use crate::machine::health::completeness::{Source, SourceState};
+use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
 use crate::membership::{Membership, Output as MembershipOutput};
 use crate::message::GroupOutcome;

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use hivemind_types::internal::PortTrials;
 
 use crate::cluster_state::ClusterState;
-use crate::machine::health::completeness::{Source, SourceState};
+use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{Machine, Phase, cluster_context};
 use crate::storage::{EMPTY_REGISTRY_KEY, Write};
 use crate::timers::Timer;
