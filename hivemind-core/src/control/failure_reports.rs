@@ -295,7 +295,7 @@ impl FailureReports {
             })
         };
         let silent = candidates.into_iter().filter(|member| is_silent_to_leader(&member.suspect));
-        silent.filter(|member| !self.outages.may_explain(member, &view.state.cluster_state, view.now)).collect()
+        silent.filter(|member| !self.outages.may_explain(member.suspect, &member.reporters, &view.state.cluster_state, view.now)).collect()
     }
 
     /// Whether the leader itself is probably disconnected: it hears no member outside the Raft group, although most are.

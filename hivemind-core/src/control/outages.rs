@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use super::failure_reports::FailedMember;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::NodeId;
@@ -61,10 +60,10 @@ impl Outages {
     }
 
     /// Whether a recent outage can be the only reason for the reports about a member.
-    pub(super) fn may_explain(&self, member: &FailedMember, state: &ClusterState, now: Time) -> bool {
+    pub(super) fn may_explain(&self, suspect: NodeId, reporters: &[NodeId], state: &ClusterState, now: Time) -> bool {
         let is_recent = |end: Option<Time>| end.is_some_and(|end| now.since(end) < RECONNECT_TIME);
         // What hosts say about each other does not depend on the voters.
-        let depends_on_voters = state.is_voter(member.suspect) || member.reporters.iter().all(|node| state.is_voter(*node));
+        let depends_on_voters = state.is_voter(suspect) || reporters.iter().all(|node| state.is_voter(*node));
         is_recent(self.hosts_returned_at) || (depends_on_voters && is_recent(self.voters_returned_at))
     }
 }

@@ -8,12 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use imbl::OrdSet;
-
-use super::departures::{Departures, VacatedNames, end_of_gone_target};
+use super::departures::{Departures, end_of_gone_target};
 use super::relay::{report_digest, step_digest};
 use super::rollout_turns::RolloutTurns;
-use crate::cluster_state::ClusterState;
+use super::voter_view::VoterView;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId, NodeName};
@@ -21,13 +19,10 @@ use crate::injected_bug::InjectedBug;
 use crate::links::LARGE_BODY;
 use crate::message::RunsMessage;
 use crate::node_message::NodeMessage;
-use crate::regions::{RUNS_STREAM, Run, RunCommand, RunTable};
+use crate::regions::{Run, RunCommand};
 use crate::time::Time;
 use crate::timers::Timer;
-use crate::view::View;
-use crate::wire::access::Right;
 use crate::wire::codec;
-use crate::wire::region::RegionName;
 use crate::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetState};
 use crate::wire::run_order::{SignedReport, SignedStep, Step};
 use crate::wire::target_tree::TargetTree;
@@ -46,66 +41,6 @@ const PAUSE_PER_TARGET: Duration = Duration::from_micros(4);
 const MAX_BATCH: usize = 1_200;
 /// The maximum number of reports that wait for a proposal. Further ones are fetched again later.
 const MAX_QUEUED: usize = 32_768;
-
-/// What a voter knows.
-#[derive(Clone, Copy)]
-pub(crate) struct VoterView<'a> {
-    pub(crate) runs: &'a RunTable,
-    /// The complete state.
-    pub(crate) cluster_state: &'a ClusterState,
-    pub(crate) unreachable: &'a OrdSet<NodeId>,
-    /// Has the home voters of ships.
-    pub(crate) node_view: &'a View,
-    /// The leader of the region.
-    pub(crate) leader: NodeId,
-    /// `None` on a learner that waits for the state of the control plane.
-    pub(crate) vacated: Option<VacatedNames<'a>>,
-}
-
-impl VoterView<'_> {
-    /// The id of a host, if it is a member that has neither stopped nor failed.
-    pub(super) fn running_member(&self, host: &NodeName) -> Option<NodeId> {
-        self.cluster_state.member_by_name(host).map(|member| member.node).filter(|node| self.is_running(*node))
-    }
-
-    fn is_vacated(&self, host: &NodeName) -> bool {
-        self.vacated.is_some_and(|vacated| vacated.names.contains_key(host))
-    }
-
-    fn last_departure(&self) -> Option<u64> {
-        self.vacated?.names.values().max().copied()
-    }
-
-    /// Whether a member is so new that this voter may not know yet that its name was vacated.
-    fn is_too_new(&self, node: NodeId) -> bool {
-        let known = self.vacated.map(|vacated| vacated.index);
-        self.cluster_state.member(node).is_some_and(|member| Some(member.first_joined) > known)
-    }
-
-    fn is_running(&self, node: NodeId) -> bool {
-        !self.cluster_state.restarting().contains_key(&node)
-    }
-
-    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
-        let is_offline = self.cluster_state.is_aboard(node) && self.node_view.home_voter_of(node).is_none();
-        self.is_running(node) && !self.unreachable.contains(&node) && !is_offline
-    }
-
-    /// The voter that sends to a member, instead of the `usual` one. `None` for a ship without a link.
-    pub(super) fn sender_to(&self, node: NodeId, usual: NodeId) -> Option<NodeId> {
-        if self.cluster_state.is_aboard(node) { self.node_view.home_voter_of(node) } else { Some(usual) }
-    }
-
-    /// Whether the credential that sent a run may not do that any more.
-    fn is_revoked(&self, run: &Run) -> bool {
-        let may_send = |id| {
-            let credential = self.cluster_state.credentials().get(&id);
-            credential
-                .is_some_and(|credential| self.cluster_state.allows(&credential.grants, Right::Write, RegionName::GLOBAL, RUNS_STREAM))
-        };
-        run.summary().credential.is_some_and(|id| !may_send(id))
-    }
-}
 
 /// The current step of a target.
 #[derive(Clone, Copy, Debug)]

@@ -31,15 +31,17 @@ mod relay;
 mod rollout_turns;
 #[cfg(test)]
 mod tests;
+mod voter_view;
 
 pub use allow_list::{AllowRule, AllowRuleError, allowed_keys};
 pub(crate) use departures::VacatedNames;
-pub(crate) use dispatcher::{Dispatcher, VoterView};
+pub(crate) use dispatcher::Dispatcher;
 pub use executor::{Executor, ExecutorOutput};
 pub use journal::{DamagedJournal, Journal};
 pub use questions::OutputRequest;
 pub(crate) use questions::{Questions, answer_question, send_response};
 pub(crate) use relay::Relay;
+pub(crate) use voter_view::VoterView;
 
 /// The parts of this subsystem that run inside the machine. They share no state.
 #[derive(Default)]

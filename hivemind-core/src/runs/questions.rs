@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::dispatcher::VoterView;
+use super::voter_view::VoterView;
 use crate::bounded_map::BoundedMap;
 use crate::context::Context;
 use crate::frame::Channel;

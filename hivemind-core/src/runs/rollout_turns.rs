@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hivemind_types::internal::drained_label;
 
-use super::dispatcher::VoterView;
+use super::voter_view::VoterView;
 use crate::ids::NodeName;
 use crate::regions::Run;
 use crate::wire::run::TargetState;

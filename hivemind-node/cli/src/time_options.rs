@@ -62,3 +62,8 @@ fn is_local_time_utc() -> bool {
     let rule = file.trim_ascii_end().rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
     UTC_NAMES.iter().any(|name| name.as_bytes() == rule)
 }
+
+/// A duration for a field in milliseconds.
+pub(crate) fn milliseconds(time: std::time::Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}

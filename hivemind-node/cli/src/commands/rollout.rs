@@ -10,12 +10,12 @@ use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::run::Rollout;
 use hivemind_sections::catalog::names;
 
-use super::run::milliseconds;
 use super::run_follower::name_list;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_services_with_down;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+use crate::time_options::milliseconds;
 
 /// The options of a rollout.
 #[derive(Clone, Debug, Args)]

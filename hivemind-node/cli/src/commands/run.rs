@@ -25,6 +25,7 @@ use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
+use crate::time_options::milliseconds;
 use crate::value_parsers::Share;
 
 /// The default expiry of a run whose hosts take turns.
@@ -206,10 +207,6 @@ async fn select(client: &ApiClient, args: &RunArgs, printer: &Printer) -> Result
     let at_once = args.at_once.map_or(1, |share| share.of(selected.targets.len()));
     instances.check(&selected.targets, at_once, args.rollout.allow_outage)?;
     Ok(selected)
-}
-
-pub(super) fn milliseconds(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn spec_of(args: &RunArgs) -> RunSpec {
