@@ -152,15 +152,14 @@ impl HealthChecks {
         self.awaited.insert(key.clone(), Instant::now());
     }
 
-    /// Discards the results of the selected checks, also of probes that have begun, and probes at once.
-    pub(crate) fn recheck(&mut self, reports: &mut Reports, is_selected: impl Fn(&CheckKey) -> bool) {
+    /// Discards the results of the selected probes, also if they have begun, and probes at once.
+    pub(crate) fn recheck(&mut self, is_selected: impl Fn(&CheckKey) -> bool) {
         let stopped: Vec<_> = self.probes.extract_if(.., |key, _| is_selected(key)).map(|(key, running)| (key, running.task)).collect();
         for (key, probe) in stopped {
             let was_failing = self.latest.borrow().get(&key).map_or(self.failures.contains_key(&key), is_failing);
             self.await_result(&key);
             self.start_probe(key, probe, Start::Recheck { was_failing });
         }
-        self.discard_reports(reports, is_selected);
     }
 
     /// A failing or expired report stays: it holds its instance back too, and says why.
@@ -176,12 +175,14 @@ impl HealthChecks {
         });
     }
 
-    /// Follows the drain of the whole host. Its end discards all results.
-    pub(crate) fn set_host_drained(&mut self, is_drained: bool, reports: &mut Reports) {
-        if self.is_host_drained && !is_drained {
-            self.recheck(reports, |_| true);
+    /// Follows the drain of the whole host. Returns whether it has ended, which starts all probes again.
+    pub(crate) fn set_host_drained(&mut self, is_drained: bool) -> bool {
+        let is_resumed = self.is_host_drained && !is_drained;
+        if is_resumed {
+            self.recheck(|_| true);
         }
         self.is_host_drained = is_drained;
+        is_resumed
     }
 
     pub(crate) fn save(&self) -> SavedChecks {

@@ -41,7 +41,7 @@ impl HostChecker {
 
     /// Says whether an operator has drained the host. When that ends, each instance waits for a new result of its checks.
     pub fn set_drained(&mut self, is_drained: bool) {
-        self.checks.set_host_drained(is_drained, &mut Reports::new());
+        self.checks.set_host_drained(is_drained);
     }
 
     /// Waits until the host or the results of its checks have changed, and returns the sections to publish. Cancel safe.

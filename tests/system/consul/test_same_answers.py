@@ -152,14 +152,6 @@ def until_same_json(nodes, path):
     return until_same(nodes, lambda node: comparable(node.get(path)))
 
 
-def report_again(host, consul, instance):
-    """Repeats the reports of an instance. Only Consul keeps them when a maintenance ends."""
-    verbs = {"passing": "pass", "warning": "warn"}
-    for name, check in consul.get("agent/checks").items():
-        if check["ServiceID"] == instance and check["Status"] in verbs:
-            host.put(f"agent/check/{verbs[check['Status']]}/{name}?note={check['Output']}")
-
-
 @pytest.mark.parametrize("seed", SEEDS)
 def test_services_and_checks(host, consul, seed):
     draw, nodes, name = random.Random(seed), [host, consul], f"Same_{seed}"
@@ -186,13 +178,9 @@ def test_services_and_checks(host, consul, seed):
             (draw.choice([f"service/deregister/{instance}", f"check/deregister/{check}"]), b""),
         ]
         path, body = draw.choices(choices, [4, 5, 2, 1, 1])[0]
-        maintenance = f"_service_maintenance:{instance}"
-        had_maintenance = maintenance in consul.get("agent/checks")
         ours, theirs = (node.send("PUT", f"agent/{path}", body) for node in nodes)
         print(path, body)
         assert ours == theirs
-        if had_maintenance and maintenance not in consul.get("agent/checks"):
-            report_again(host, consul, instance)
         selections = ["", "passing", "tag=V1", "filter=" + quote(draw.choice(FILTERS))]
         reads = [
             f"agent/checks?filter=ServiceName=={name}",
@@ -328,9 +316,6 @@ def test_the_names_and_the_health_of_a_host(cluster, host, consul):
     ]:
         for node in nodes:
             node.put(f"agent/{path}", body)
-        if "_maintenance" in path:
-            until(lambda: health(host, "id/named") == (503, "critical"))
-            report_again(host, consul, "named")
         for selection in ["id/named", "id/named?format=text", "name/named?format=text"]:
             assert until_same(nodes, lambda node, selection=selection: health(node, selection))[0] == status
         for question in questions if status == 200 else questions[:1]:

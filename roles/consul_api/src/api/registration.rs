@@ -33,6 +33,7 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
     let removes = change.changes.iter().any(|change| matches!(change, Change::Remove(_)));
     change.requester.is_limited = removes || grants.as_ref().is_some_and(|grants| !grants.allow_registration("*"));
     change.requester.grants = grants;
+    change.keeps_reports = true;
     change.in_registry = RegistryHost::of(&view, view.node).unwrap_or_default().entries;
     change.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let no_role = || Refusal::failed("this node publishes no services; add the table [roles.host] to its node.toml, and restart it");
@@ -250,6 +251,10 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
     let (own, is_drained) = (view.member(view.node).ok_or_else(Refusal::no_leader)?, reason.is_some());
     let reason =
         reason.and_then(|text| Label::new(&text.replace(char::is_control, " ").chars().take(Label::MAX_LEN).collect::<String>()).ok());
+    if own.is_drained && !is_drained {
+        // This announces the resume to the role `host`. If that fails, its services only have to report again.
+        drop(change(request, Vec::new(), Ok(Response::default())).await);
+    }
     match request.node.propose(Command::SetDrained { key: own.key, is_drained, reason }).await {
         Outcome::Committed { .. } => {}
         Outcome::Refused(refusal) => return Err(Refusal::failed(refusal)),

@@ -44,6 +44,8 @@ pub(crate) struct OwnServices {
     pub(crate) labels: Vec<String>,
     pub(crate) is_ephemeral: bool,
     pub(crate) is_shutting_down: bool,
+    /// See [`ChangeRequest::keeps_reports`].
+    host_resume_keeps_reports: bool,
     pub(crate) registered_file: RegisteredFile,
     /// The services of the host files. `None` while these have never been valid.
     in_files: Option<ServiceDefinitions>,
@@ -70,6 +72,7 @@ impl OwnServices {
             labels: Vec::new(),
             is_ephemeral: false,
             is_shutting_down: false,
+            host_resume_keeps_reports: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
             registrations,
@@ -113,9 +116,16 @@ impl OwnServices {
 
     /// See [`HealthChecks::set_host_drained`].
     pub(crate) async fn set_host_drained(&mut self, is_drained: bool) {
-        let reports_before = self.reports.len();
-        self.checks.set_host_drained(is_drained, &mut self.reports);
         self.has_changed = true;
+        let is_resumed = self.checks.set_host_drained(is_drained);
+        if is_resumed && !std::mem::take(&mut self.host_resume_keeps_reports) {
+            self.discard_reports(|_| true).await;
+        }
+    }
+
+    async fn discard_reports(&mut self, is_selected: impl Fn(&CheckKey) -> bool) {
+        let reports_before = self.reports.len();
+        self.checks.discard_reports(&mut self.reports, is_selected);
         if self.reports.len() < reports_before {
             self.save_reports().await;
         }
@@ -185,6 +195,7 @@ impl OwnServices {
         }
         let mut response = ChangeResponse::default();
         if request.changes.is_empty() {
+            self.host_resume_keeps_reports |= request.keeps_reports;
             response.services = self.registrations.with_drains(self.checks.current(&self.all()));
             return Ok(response);
         }
@@ -201,7 +212,7 @@ impl OwnServices {
             self.registered_file.store(&tables, watch).await?;
         }
         let ends_problem = self.store.lost_drains.is_some() && matches!(request.changes[..], [Change::Drain(Target::Named(_), _)]);
-        self.recheck(&effects).await;
+        self.recheck(request, &effects).await;
         response.services = self.results_of(&effects.rechecked);
         self.commit(effects).await?;
         if ends_problem {
@@ -271,7 +282,7 @@ impl OwnServices {
     }
 
     /// Discards the results of the instances that may have new processes. That comes first, so no file has a resume with an old report.
-    async fn recheck(&mut self, effects: &Effects) {
+    async fn recheck(&mut self, request: &ChangeRequest, effects: &Effects) {
         let mut instances: BTreeSet<_> = effects.rechecked.iter().cloned().collect();
         if !effects.keeps_results && effects.registrations != self.registrations {
             instances.extend(&self.drained(&self.registrations) - &self.drained(&effects.registrations));
@@ -279,11 +290,11 @@ impl OwnServices {
         if instances.is_empty() {
             return;
         }
-        let reports_before = self.reports.len();
-        self.checks.recheck(&mut self.reports, |check| check.service.as_ref().is_some_and(|service| instances.contains(service)));
+        let is_selected = |check: &CheckKey| check.service.as_ref().is_some_and(|service| instances.contains(service));
+        self.checks.recheck(is_selected);
         self.has_changed = true;
-        if self.reports.len() < reports_before {
-            self.save_reports().await;
+        if !request.keeps_reports {
+            self.discard_reports(is_selected).await;
         }
     }
 

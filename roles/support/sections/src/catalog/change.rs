@@ -99,6 +99,9 @@ pub struct ChangeRequest {
     pub is_ephemeral: bool,
     /// Sets [`HostServices::is_shutting_down`] until the node stops.
     pub is_shutting_down: bool,
+    /// Whether a resume keeps the reports of checks with a TTL, as Consul's clients expect. Probes start again in any case.
+    /// Without changes, the request says that about the resume of the whole host that follows it.
+    pub keeps_reports: bool,
 }
 
 impl ChangeRequest {
