@@ -322,7 +322,16 @@ impl HealthChecks {
         if unknown.is_empty() {
             return Some(services);
         }
-        let before = by_key(&published?.entries);
+        let published = published?;
+        let before = by_key(&published.entries);
+        // Readers judge a port by the published checks, and these are still the former ones.
+        for waiting in services.entries.iter().filter(|entry| unknown.contains(&entry.key())) {
+            if published.unchecked_ports.contains(&waiting.port) {
+                services.unchecked_ports.insert(waiting.port);
+            } else {
+                services.unchecked_ports.remove(&waiting.port);
+            }
+        }
         services.entries.retain(|entry| !unknown.contains(&entry.key()) || before.contains_key(&entry.key()));
         for entry in services.entries.iter_mut().filter(|entry| unknown.contains(&entry.key())) {
             entry.checks = before[&entry.key()].checks.clone();
