@@ -188,7 +188,8 @@ fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>, lacking: &BTr
     }
     let any = servers.values().find_map(|server| server.certificate.clone());
     for (name, server) in servers.iter_mut().filter(|(_, server)| server.certificate.is_none()) {
-        let (borrowed, name) = (any.as_ref().filter(|_| lacking.contains(name)), name.trim_start_matches("*."));
+        let borrowed = if lacking.contains(name) { any.as_ref() } else { None };
+        let name = name.trim_start_matches("*.");
         let mut parents = name.match_indices('.').map(|(dot, _)| &name[dot + 1..]);
         server.wildcard_certificate = parents.find_map(|parent| wildcards.get(parent)).or(borrowed).cloned();
     }
