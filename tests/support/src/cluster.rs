@@ -170,6 +170,7 @@ impl Cluster {
         let http = listener.serve(voter.handle().clone());
         wait_until_member(&voter).await;
         wait_for_leader(&voter).await;
+        within("the voter is ready", voter.handle().wait_for_view(|view| !view.condition.incomplete)).await.unwrap();
         Cluster { authority, settings, voter, http, at, folder }
     }
 
