@@ -217,7 +217,9 @@ fn spec_of(args: &RunArgs) -> RunSpec {
     (spec.domain, spec.user, spec.folder, spec.environment) =
         (args.domain.clone(), args.user.clone(), args.folder.clone(), args.env.clone());
     (spec.max_output, spec.max_memory, spec.max_file_size) = (args.max_output, args.max_memory, args.max_file_size);
-    (spec.max_processes, spec.timeout_ms, spec.retries) = (args.max_processes, milliseconds(args.timeout), args.retry);
+    spec.max_processes = args.max_processes;
+    spec.timeout_ms = milliseconds(args.timeout);
+    spec.retries = args.retry;
     spec.expires_ms = args.expires.or(args.at_once.map(|_| ROLLING_EXPIRY)).map_or(spec.expires_ms, milliseconds);
     spec
 }

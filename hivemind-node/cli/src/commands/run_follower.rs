@@ -259,7 +259,10 @@ impl Follower<'_> {
         let mut has_more = wanted.get(MAX_READS).is_some_and(|(host, _)| has_ended(&self.state.targets[*host]));
         let mut reads = JoinSet::new();
         for (host, output) in wanted.into_iter().take(MAX_READS) {
-            let (client, id, host, offset) = (Arc::clone(&self.client), self.state.run().id.clone(), host.clone(), output.position.offset);
+            let client = Arc::clone(&self.client);
+            let id = self.state.run().id.clone();
+            let host = host.clone();
+            let offset = output.position.offset;
             reads.spawn(async move { (read_output(&client, &id, &host, offset).await, host) });
         }
         let mut reads = reads.join_all().await;

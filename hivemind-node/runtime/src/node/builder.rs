@@ -438,7 +438,8 @@ impl NodeBuilder {
             Transport::bind(self.listen, &identity, transport_settings)?
         };
         let addresses = advertised.with_port(transport.local_addr().port());
-        let (publication, advertised) = (offered.map(|offered| offered.sections(&addresses, is_ephemeral)), addresses.clone());
+        let publication = offered.map(|offered| offered.sections(&addresses, is_ephemeral));
+        let advertised = addresses.clone();
         let keys: Arc<dyn Keys> = identity.keys().clone();
         let seed = random_number()?;
         let started_roles = match StartedRoles::start(&mut self.roles, &name, folder.as_ref(), &addresses, self.retries_roles).await {
