@@ -121,6 +121,18 @@ impl MemoryFiles {
         }
     }
 
+    /// Replaces a part of a file, as a misdirected write does. The file keeps its size.
+    pub fn overwrite(&self, id: &FileId, offset: u64, replacement: &[u8]) {
+        if let Some(file) = lock(&self.0).files.get(id) {
+            let mut state = lock(&file.state);
+            let mut bytes = state.bytes.to_vec();
+            for (byte, new) in bytes.iter_mut().skip(offset as usize).zip(replacement) {
+                *byte = *new;
+            }
+            state.bytes = bytes.into();
+        }
+    }
+
     /// Lets all reads of a file fail, or work again. Its content stays.
     pub fn set_unreadable(&self, id: &FileId, is_unreadable: bool) {
         if let Some(file) = lock(&self.0).files.get(id) {
