@@ -57,5 +57,6 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 pub mod internal {
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::replica_panics::assert_no_replica_panicked;
+    pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::source::{Source, SourceState};
 }

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::group::Group;
 use super::{FrozenCopy, ReplicatedData};
 use crate::context::Context;
-use crate::ids::GroupId;
+use crate::ids::{GroupId, Index};
 use crate::keys::Keys;
+use crate::raft::configuration::Configuration;
 use crate::raft::{LogEnd, SnapshotEncoder};
 use crate::settings::Settings;
 use crate::time::{Time, Timestamp};
@@ -34,6 +35,12 @@ impl<'a> Contents<'a> {
     pub(crate) fn data<D: ReplicatedData>(self, id: GroupId) -> Option<&'a D> {
         let data: &dyn Any = self.groups.get(&id)?.replica.wait().data()?;
         data.downcast_ref()
+    }
+
+    /// The number of commands that this copy has applied, and its voters and learners.
+    pub(crate) fn position_and_configuration(self, id: GroupId) -> Option<(Index, Configuration)> {
+        let status = self.groups.get(&id)?.replica.wait().status();
+        status.position.zip(status.configuration)
     }
 
     /// The copy of a region whose replica runs.

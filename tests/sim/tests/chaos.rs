@@ -15,7 +15,7 @@ use hivemind_types::testing::seeds::{seeds, share};
 /// Seeds of `chaos`.
 const SEEDS: u64 = 100;
 /// Those of them that have found a fault, and are not in the first third.
-const SEEDS_OF_FORMER_FAULTS: [u64; 2] = [83, 87];
+const SEEDS_OF_FORMER_FAULTS: [u64; 3] = [77, 83, 87];
 /// Seeds of `overload`. They cost more.
 const OVERLOAD_SEEDS: u64 = 12;
 /// Seeds of `gray-failure`.

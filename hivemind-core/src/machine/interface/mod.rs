@@ -1,5 +1,6 @@
 //! What a driver passes to a machine, and what it gets back.
 
+pub(crate) mod applied_state;
 pub(super) mod effect;
 pub(super) mod input;
 pub(super) mod queries;

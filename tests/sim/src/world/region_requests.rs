@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{Index, NodeId, RequestId};
+use hivemind_core::internal::{AppliedState, applied_state};
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject};
 use hivemind_core::time::Time;
@@ -73,6 +74,11 @@ impl World {
     /// Returns the state of the region's Raft group on a node.
     pub fn region_status(&self, node: &SimNode) -> Option<GroupStatus> {
         node.process.as_ref()?.machine.groups().find(|status| status.group == self.region)
+    }
+
+    /// Returns the position and the voters that belong to [`World::observed_region`].
+    pub fn applied_region_state(&self, slot: Slot) -> Option<AppliedState> {
+        applied_state(&self.nodes[slot.index()].process.as_ref()?.machine, self.region)
     }
 
     /// Returns the committed records of the region.
@@ -194,11 +200,13 @@ impl World {
             return Ok(());
         };
         let Some((voters, applied)) = self.region_voters() else { return Ok(()) };
+        // The worker may have applied a change of the voters that no status shows yet.
+        let state = self.applied_region_state(slot).expect("it has a copy");
         let log_of = |voter: &NodeId| {
             let slot = self.slots_by_key.get(&self.checkers.history.key_of(*voter)?)?;
             self.nodes[slot.index()].acknowledged_log(*voter, self.region)
         };
-        let logs: Vec<_> = voters.iter().map(log_of).collect();
+        let logs: Vec<_> = state.voters.iter().map(log_of).collect();
         let at = CheckContext { slot, name: &node.name, time: self.now };
         self.checkers.regions.voter_applied(at, &self.shared.observe(region, &node.disk), |body| Replicas::of(&logs, body))?;
         if self.region_voters.voters != voters {
