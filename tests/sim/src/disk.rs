@@ -1,5 +1,7 @@
 //! The simulated disk of one node: an in-memory implementation of what `hivemind_core::storage` specifies.
 
+mod log_faults;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;

@@ -70,10 +70,18 @@ pub enum Incident {
     CatchUp,
     /// An operator restored lost records, or gave them up.
     Salvage,
+    /// A part of a file of records got zeros, or the bytes of another place.
+    MisplacedBlock,
+    /// A Raft log lost its last durable writes.
+    LostLogEnd,
+    /// A disk had room only for the logs.
+    LowDisk,
+    /// The voters found a copy that a bug had changed.
+    FoundDifference,
 }
 
 /// Number of incident kinds.
-const KINDS: usize = 33;
+const KINDS: usize = 37;
 
 impl Incident {
     /// All kinds, in the order of the summary.
@@ -111,6 +119,10 @@ impl Incident {
         Incident::EarlyEntry,
         Incident::CatchUp,
         Incident::Salvage,
+        Incident::MisplacedBlock,
+        Incident::LostLogEnd,
+        Incident::LowDisk,
+        Incident::FoundDifference,
     ];
 
     /// Returns the name in the plural, for summaries.
@@ -149,6 +161,10 @@ impl Incident {
             Incident::EarlyEntry => "early entries",
             Incident::CatchUp => "catch ups",
             Incident::Salvage => "salvages",
+            Incident::MisplacedBlock => "misplaced blocks",
+            Incident::LostLogEnd => "lost log ends",
+            Incident::LowDisk => "low disks",
+            Incident::FoundDifference => "found differences",
         }
     }
 

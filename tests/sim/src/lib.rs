@@ -5,11 +5,11 @@
 //! | [`world`] | runs all nodes: takes the next simulated event, gives inputs to machines, carries out their effects |
 //! | [`network`], [`bandwidth`], [`dialer`], [`link_faults`], [`disk`], [`clock`], [`process_delay`], [`sim_keys`] | simulated network, disk, clocks and keys |
 //! | [`cpu_scheduler`], [`process_queue`] | CPU cores that all processes share, and the inputs that wait for each process |
-//! | [`fault_profile`], [`fault_rates`], [`byzantine_member`], [`incidents`] | which faults exist, how often they happen, and counts of what happened |
+//! | [`fault_profile`], [`fault_rates`], [`byzantine_member`], [`text_change`], [`incidents`] | which faults exist, how often they happen, and counts of what happened |
 //! | [`checkers`] | the invariants, checked after every step |
 //! | [`time_bounds`] | how long the cluster may take to recover |
 //! | [`node`], [`roles`], [`prebuilt_cluster`] | a simulated node, its roles, and the disks of a cluster that formed before the run |
-//! | [`clients`], [`region_clients`] | clients of the control plane and of the region `global`, as input for the checkers |
+//! | [`clients`], [`region_clients`], [`ledger`] | clients of the control plane and of the region `global`, as input for the checkers |
 //! | [`convergence`], [`latency_samples`], [`traffic`], [`trace`] | measurements and traces |
 //! | [`cluster`] | a small API over a world, for tests |
 //! | [`scenario`], [`parallel_runs`], [`summary`], [`cli`] | what the program `hivemind-sim` runs and prints |
@@ -32,6 +32,7 @@ pub mod fault_rates;
 pub mod incidents;
 pub mod latency_samples;
 pub mod lease_candidates;
+pub mod ledger;
 pub mod link_faults;
 pub mod nat;
 pub mod network;
@@ -48,6 +49,7 @@ pub mod session_holders;
 pub mod sim_keys;
 pub mod site_links;
 pub mod summary;
+pub mod text_change;
 pub mod time_bounds;
 pub mod time_queue;
 pub mod trace;

@@ -27,6 +27,7 @@ use crate::process_delay::ProcessDelay;
 use crate::process_queue::ProcessQueue;
 use crate::roles::{self, ConfigDirectory, Zone};
 use crate::sim_keys::SimKeys;
+use crate::text_change::TextChange;
 use crate::trace::RecentTrace;
 use crate::workers::SimWorkers;
 use crate::world::{CommandRunner, SimEvent};
@@ -87,6 +88,8 @@ pub struct SimNode {
     pub delay: ProcessDelay,
     /// Present while the node is Byzantine.
     pub byzantine: Option<ByzantineMember>,
+    /// Present while a bug changes the commands that it gets from the leader of a region.
+    pub command_change: Option<Box<TextChange>>,
     /// Header of the last frame that it sent.
     pub last_header: Option<Header>,
     /// Number of process starts. It identifies the current process.
@@ -202,6 +205,7 @@ impl SimNode {
             queue: ProcessQueue::default(),
             delay: ProcessDelay::default(),
             byzantine: None,
+            command_change: None,
             last_header: None,
             boot_count: 0,
             sections: Arc::default(),

@@ -66,6 +66,9 @@ const CONFIGS: u8 = 4;
 const GROUP: u8 = 6;
 
 impl MessageKind {
+    /// The messages that carry the log entries of a region.
+    pub const GROUP_RAFT: MessageKind = MessageKind(GROUP, 0);
+
     /// Returns whether a node accepts this kind from a sender with another history: join requests, resync requests, and the
     /// replies to them.
     pub fn is_allowed_across_histories(self) -> bool {

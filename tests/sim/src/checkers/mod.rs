@@ -11,6 +11,7 @@ mod down_hosts;
 mod durability;
 mod ephemeral_hosts;
 mod epoch_fence;
+mod equal_copies;
 mod event_history;
 mod event_order;
 mod eviction;
@@ -23,6 +24,7 @@ mod log_agreement;
 mod regions;
 mod runs;
 mod short_faults;
+mod sick_voters;
 mod transfers;
 mod views;
 
@@ -40,6 +42,7 @@ pub use durability::{DurabilityChecker, Replicas};
 pub use ephemeral_hosts::EphemeralHostChecker;
 pub(crate) use ephemeral_hosts::is_admitted;
 pub use epoch_fence::{EpochFenceChecker, FrameEffect};
+pub use equal_copies::{DifferenceReport, EqualCopiesChecker, group_by_content};
 pub use event_history::{CommittedEvent, EventHistory};
 pub use event_order::EventOrderChecker;
 pub use eviction::{EvictionChecker, Liveness, STABLE_PERIOD};
@@ -55,6 +58,7 @@ pub(crate) use regions::{ask as ask_region, content_of};
 pub use runs::RunChecker;
 pub use short_faults::ShortFaultChecker;
 pub(crate) use short_faults::session_ids;
+pub use sick_voters::SickVoterChecker;
 pub use transfers::{Transfer, TransferChecker};
 pub use views::ViewChecker;
 
@@ -101,6 +105,8 @@ pub enum Invariant {
     S16,
     /// A subscriber never stops serving a healthy host of its own site.
     S17,
+    /// A difference between copies is found and mended in bounded time. Equal copies are never reported.
+    S18,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.
@@ -113,6 +119,8 @@ pub enum Invariant {
     L5,
     /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of its size.
     L6,
+    /// A sick voter is never worse than a dead one: if switching a minority off would let keys and locks go on, they go on.
+    L7,
     /// A machine never panics, never stops without a reason, and never sends a frame that its channel cannot carry.
     Sound,
 }
@@ -198,6 +206,8 @@ pub struct Checkers {
     pub runs: RunChecker,
     /// The checker of S12.
     pub kept_copies: KeptCopiesChecker,
+    /// The checker of S18.
+    pub equal_copies: EqualCopiesChecker,
     /// The checker of L2.
     pub eviction: EvictionChecker,
     /// The checker of L3.

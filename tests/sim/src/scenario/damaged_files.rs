@@ -151,14 +151,14 @@ impl ScenarioRun<'_> {
     }
 
     /// Does what a nightly backup does on each voter. The regular check would take a day to find all damage.
-    fn read_all_files(&self, voters: &[Slot]) {
+    pub(super) fn read_all_files(&self, voters: &[Slot]) {
         for file in voters.iter().flat_map(|slot| self.world.node(*slot).disk.files.all()) {
             let _marks_the_file = FileReader::new(file).verify();
         }
     }
 
     /// Checks L5, while the clients go on.
-    fn wait_for_whole_copies(&mut self, voters: &[Slot]) -> Result<(), Violation> {
+    pub(super) fn wait_for_whole_copies(&mut self, voters: &[Slot]) -> Result<(), Violation> {
         let end = self.world.now() + REPAIR_LIMIT;
         let written = self.world.region_records().last();
         let mut unequal = voters.to_vec();
@@ -186,7 +186,7 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    fn repair_violation(&self, voters: &[Slot], problem: &str) -> Violation {
+    pub(super) fn repair_violation(&self, voters: &[Slot], problem: &str) -> Violation {
         let mut lines = vec![problem.to_owned()];
         for node in voters.iter().map(|slot| self.world.node(*slot)) {
             let repair =

@@ -50,6 +50,10 @@ pub enum Scenario {
     Ephemeral,
     /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
     DamagedFiles,
+    /// The disks of a minority misplace blocks, lose the end of a log, go back or fill. Keys and locks must go on, with no wrong answer.
+    SickDisks,
+    /// A bug changes copies of the region. The voters must find and mend them.
+    DifferingCopies,
     /// Large writes and many large reads cross slow links. All must succeed, and no body may be sent again and again.
     SlowLinks,
     /// The leader of the region crashes again and again. 1,000 watchers must see every change.
@@ -102,6 +106,8 @@ impl Scenario {
             Scenario::Pauses => "pauses",
             Scenario::Ephemeral => "ephemeral",
             Scenario::DamagedFiles => "damaged-files",
+            Scenario::SickDisks => "sick-disks",
+            Scenario::DifferingCopies => "differing-copies",
             Scenario::SlowLinks => "slow-links",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
@@ -135,6 +141,7 @@ impl Scenario {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
             Scenario::DamagedFiles | Scenario::SlowLinks | Scenario::Ephemeral | Scenario::Voyage => SimRunOptions::MIN_NODES,
+            Scenario::SickDisks | Scenario::DifferingCopies => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
             Scenario::Pauses => 10,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,

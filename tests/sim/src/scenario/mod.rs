@@ -7,6 +7,7 @@ mod damaged_copy;
 mod damaged_files;
 mod deaf_host;
 mod delays;
+mod differing_copies;
 mod ephemeral;
 mod event;
 mod failing_logs;
@@ -29,6 +30,7 @@ mod publish;
 mod recovery;
 mod region;
 mod region_recovery;
+mod sick_disks;
 mod sites;
 mod slow_links;
 mod starvation;
@@ -48,11 +50,12 @@ pub use self::damaged_files::FileFlaw;
 use self::damaged_files::FileWatch;
 use self::delays::Delays;
 pub use self::list::Scenario;
-use crate::checkers::{HealthChecker, Invariant, Violation};
+use crate::checkers::{HealthChecker, Invariant, SickVoterChecker, Violation};
 use crate::dialer::TransportLimits;
 use crate::fault_profile::FaultLevel;
 use crate::incidents::IncidentCounts;
 use crate::latency_samples::{LatencyMetric, LatencySamples};
+use crate::ledger::Ledger;
 use crate::network::Slot;
 use crate::node::NodeKind;
 use crate::region_clients::RegionClients;
@@ -194,6 +197,9 @@ pub struct ScenarioRun<'a> {
     /// Only in the scenario `damaged-files`, like the next field.
     file_watch: Option<FileWatch>,
     file_flaw: Option<FileFlaw>,
+    /// Only in the scenarios `sick-disks` and `differing-copies`, like the next field.
+    ledger: Option<Ledger>,
+    sick_voters: Option<SickVoterChecker>,
     load_time: Duration,
     leader_sent: Option<u64>,
     node_costs: Vec<NodeCost>,
@@ -239,6 +245,7 @@ fn run_seed(
     let ChaosSetup { mut settings, profile, voters } = match options.scenario {
         Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
         Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
+        Scenario::SickDisks | Scenario::DifferingCopies => sick_disks::setup(options.seed, profile),
         Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
         Scenario::Sites | Scenario::Voyage => {
             ChaosSetup { settings: sites::settings(options.scenario), profile, voters: SimRunOptions::VOTERS }
@@ -258,6 +265,8 @@ fn run_seed(
         delays: Delays::default(),
         file_watch: None,
         file_flaw,
+        ledger: None,
+        sick_voters: None,
         load_time: Duration::ZERO,
         leader_sent: None,
         node_costs: Vec::new(),
@@ -266,7 +275,7 @@ fn run_seed(
         run_messages: 0,
         next_host: 1,
     };
-    if options.scenario == Scenario::DamagedFiles {
+    if matches!(options.scenario, Scenario::DamagedFiles | Scenario::SickDisks | Scenario::DifferingCopies) {
         run.world.expect_file_faults();
     }
     run.world.trace_nodes(traced);
@@ -306,6 +315,8 @@ impl ScenarioRun<'_> {
             Scenario::Pauses => self.run_pauses(),
             Scenario::Ephemeral => self.run_ephemeral_hosts(),
             Scenario::DamagedFiles => self.run_damaged_files(),
+            Scenario::SickDisks => self.run_sick_disks(),
+            Scenario::DifferingCopies => self.run_differing_copies(),
             Scenario::SlowLinks => self.run_slow_links(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
@@ -461,6 +472,12 @@ impl ScenarioRun<'_> {
             }
             if let Some(watch) = &mut self.file_watch {
                 watch.act(&mut self.world, self.file_flaw)?;
+            }
+            if let Some(ledger) = &mut self.ledger {
+                ledger.act(&mut self.world)?;
+            }
+            if let Some(checker) = &mut self.sick_voters {
+                checker.act(&mut self.world)?;
             }
             if let Some(announcer) = &mut self.chaos.ca_key_announcer {
                 announcer.act(&mut self.world)?;

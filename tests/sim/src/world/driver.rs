@@ -132,12 +132,17 @@ impl World {
         self.handle_input(slot, MachineInput::Timeout, None)
     }
 
-    fn receive_frame(&mut self, slot: Slot, from: Slot, channel: Channel, bytes: Bytes, waited: Duration) -> Result<(), Violation> {
+    fn receive_frame(&mut self, slot: Slot, from: Slot, channel: Channel, mut bytes: Bytes, waited: Duration) -> Result<(), Violation> {
         let sender = &self.nodes[from.index()];
         let (peer, source) = (sender.key(), sender.address);
         let mut fenced = None;
         if let Some((header, kind)) = read_frame_kind(&bytes) {
             self.record(slot, TraceEntry::Received(kind, from));
+            if let Some(change) = &self.nodes[slot.index()].command_change
+                && kind == MessageKind::GROUP_RAFT
+            {
+                change.apply(&mut bytes);
+            }
             let process = self.nodes[slot.index()].process.as_ref().expect("it is up");
             // Timers that are due may run together with the frame and change state on their own.
             let is_only_cause = process.next_wakeup.is_none_or(|wakeup| wakeup > self.now);

@@ -1,5 +1,7 @@
 //! Causes faults at nodes and links. The caller decides when; only details are drawn here.
 
+mod copies;
+
 use std::time::Duration;
 
 use bytes::Bytes;

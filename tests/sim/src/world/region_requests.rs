@@ -16,7 +16,9 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_records::later;
 
 use super::{RequestPurpose, World};
-use crate::checkers::{CheckContext, ConsumerChecker, RecordHistory, RegionRequest, Replicas, Violation, ask_region, content_of};
+use crate::checkers::{
+    CheckContext, ConsumerChecker, RecordHistory, RegionChecker, RegionRequest, Replicas, Violation, ask_region, content_of,
+};
 use crate::network::Slot;
 use crate::node::SimNode;
 
@@ -42,6 +44,14 @@ impl World {
             return Ok(None);
         }
         self.checkers.regions.request_sent(RequestId(self.next_request), (slot, self.now), request.clone());
+        self.send_unchecked_request(slot, request)
+    }
+
+    /// Like [`World::send_region_request`], but no checker gets the reply.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn send_unchecked_request(&mut self, slot: Slot, request: RegionRequest) -> Result<Option<RequestId>, Violation> {
         let group = self.region;
         self.send_request(slot, RequestPurpose::UseRegion, |id| match request {
             RegionRequest::Change(command) => MachineInput::ProposeToGroup { request: id, group, command: codec::encode(&command).into() },
@@ -84,6 +94,11 @@ impl World {
     /// Returns the committed records of the region.
     pub fn region_records(&self) -> &RecordHistory {
         &self.checkers.regions.history
+    }
+
+    /// A majority has forgotten acknowledged records. The history begins anew with the next voter that runs.
+    pub fn forget_region_records(&mut self) {
+        self.checkers.regions = RegionChecker::default();
     }
 
     /// Returns the checker of the consumer that simulated readers share.
