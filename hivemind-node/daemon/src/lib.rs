@@ -170,7 +170,7 @@ async fn run_node(
     let http = listener.with_daemon(requests).serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
     let address_change = address_watch::changed(prepared.address_finder(), &settings.addresses, node.handle());
-    let site_notices = site_notices::log(node.handle(), prepared.site.clone());
+    let site_notices = site_notices::log(&node, prepared.site.clone());
     let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
     let mut has_moved = false;
     let end = tokio::select! {

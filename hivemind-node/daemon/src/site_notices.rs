@@ -7,7 +7,8 @@ use std::future::pending;
 
 use hivemind_core::view::View;
 use hivemind_core::wire::site::SiteName;
-use hivemind_runtime::NodeHandle;
+use hivemind_runtime::Node;
+use hivemind_runtime::internal::stored_member;
 use hivemind_sections::spelling::closest_match;
 
 /// The number of sites that a message names.
@@ -59,13 +60,12 @@ impl fmt::Display for UnknownSite<'_> {
 }
 
 /// Logs the notices about this host, whose settings have the site `wanted`.
-pub(crate) async fn log(node: &NodeHandle, wanted: Option<SiteName>) -> Infallible {
+pub(crate) async fn log(node: &Node, wanted: Option<SiteName>) -> Infallible {
     let wanted = wanted.as_ref().map(SiteName::as_str);
-    // The first view is the stored one, which has the site of the last run.
-    let former = node.wait_for_view(|view| view.member(view.node).is_some()).await.and_then(|view| view.site().map(str::to_owned));
+    let former = stored_member(node).map_or(wanted, |member| member.site());
     if let Some(view) = node.wait_for_view(|view| view.member(view.node).is_some_and(|own| own.site() == wanted)).await {
-        if former.as_deref() != wanted {
-            tracing::info!(from = former.as_deref().unwrap_or("(none)"), to = wanted.unwrap_or("(none)"), "this host has changed its site");
+        if former != wanted {
+            tracing::info!(from = former.unwrap_or("(none)"), to = wanted.unwrap_or("(none)"), "this host has changed its site");
         }
         log_if_alone(&view);
     }

@@ -49,6 +49,11 @@ pub use state_machine::{Replicated, StateMachine, StateMachineError};
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
+    /// The member that a node was at the end of its last run. Its first view may be newer.
+    pub fn stored_member(node: &crate::Node) -> Option<&hivemind_core::wire::member_info::MemberInfo> {
+        node.stored_member.as_ref()
+    }
+
     /// Lets the roles of a node compute their desired states again, after a change of their settings.
     pub async fn update_roles(node: &crate::NodeHandle) {
         node.send_input(hivemind_core::machine::MachineInput::RoleSettingsChanged).await;

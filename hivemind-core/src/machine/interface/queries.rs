@@ -12,6 +12,7 @@ use crate::storage::Identity;
 use crate::wire::access::{EnrolledKey, TokenInfo};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::LogEvent;
+use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;
 
 /// Answers questions from the state of one node, without asking others.
@@ -68,8 +69,13 @@ impl Queries<'_> {
 
     /// The addresses of the member with this key, as far as this node knows.
     pub fn addresses_of(&self, key: &PublicKey) -> Vec<SocketAddr> {
-        let member = self.event_log.and_then(|log| log.cluster_state().member_by_key(key));
-        member.map(|member| member.addresses.clone()).unwrap_or_default()
+        self.member_with(key).map(|member| member.addresses.clone()).unwrap_or_default()
+    }
+
+    /// The member with this key, as far as this node knows.
+    #[doc(hidden)]
+    pub fn member_with(&self, key: &PublicKey) -> Option<&MemberInfo> {
+        Some(self.event_log?.cluster_state().member_by_key(key)?)
     }
 
     /// The addresses of the voters, as far as this node knows, without the member with this key.

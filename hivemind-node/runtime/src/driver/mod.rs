@@ -25,6 +25,7 @@ use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::wire::host_config::Section;
+use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_supervisor::{TaskTracker, catch_panic, panic_text};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot};
@@ -123,6 +124,11 @@ impl Driver {
     /// The addresses of the member with this key, according to the stored state.
     pub(crate) fn addresses_of(&self, key: &PublicKey) -> Vec<SocketAddr> {
         self.machine.queries().addresses_of(key)
+    }
+
+    /// The member with this key, according to the stored state.
+    pub(crate) fn member_with(&self, key: &PublicKey) -> Option<MemberInfo> {
+        self.machine.queries().member_with(key).cloned()
     }
 
     /// The addresses of the voters, according to the stored state. Empty if the member with this key votes itself.

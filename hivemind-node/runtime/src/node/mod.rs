@@ -22,6 +22,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::wire::member_info::MemberInfo;
 use tokio::sync::oneshot;
 
 pub use advertised_address::{advertised_addresses, own_address};
@@ -44,6 +45,8 @@ pub struct Node {
     transport: Transport,
     tasks: TaskTracker,
     shutdown: oneshot::Sender<ShutdownMode>,
+    /// What the data folder said about this member at the start.
+    pub(crate) stored_member: Option<MemberInfo>,
 }
 
 impl Node {

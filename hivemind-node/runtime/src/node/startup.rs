@@ -227,9 +227,10 @@ pub(super) fn spawn_node(
         Box::pin(report_reboot(node.clone(), folder.clone()))
     });
     spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder, role_labels: labels }, &tasks);
+    let stored_member = driver.member_with(&transport.public());
     let _entered = protocol_runtime.map(Handle::enter);
     driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);
-    Node { handle, transport, tasks, shutdown: shutdown_in }
+    Node { handle, transport, tasks, shutdown: shutdown_in, stored_member }
 }
 
 type DesiredSender = watch::Sender<Option<hivemind_core::role::AnyDesiredState>>;
