@@ -8,6 +8,9 @@ use hcl_edit::expr::{Expression, ObjectKey, UnaryOperator};
 use hcl_edit::template::Element;
 use serde_json::{Map, Value};
 
+/// The most labels that a block may have. Each is a level of the result, which is read recursively. Consul's blocks have one or two.
+const MAX_LABELS: usize = 16;
+
 /// Parses HCL, or the JSON that HCL accepts. A repeated key has the list of its values.
 ///
 /// # Errors
@@ -31,8 +34,8 @@ pub(super) fn parse(text: &str) -> Result<Map<String, Value>, String> {
 enum Place {
     /// A key, or the end of an object.
     Key,
-    /// A label of a block, `=` or `{`.
-    AfterKey,
+    /// A further label of a block, `=` or `{`.
+    AfterKey { labels: usize },
     /// The value of a key.
     Value,
     /// An item of a list, or its end.
@@ -90,11 +93,14 @@ impl Rewriter {
                 self.text.push(',');
             }
             (Place::Key, _) if is_scalar => {
-                *place = Place::AfterKey;
+                *place = Place::AfterKey { labels: 0 };
                 self.text += &format!("[{},{}", self.lines.len(), quoted(token));
             }
-            (Place::AfterKey, _) if is_scalar => self.text += &format!(",{}", quoted(token)),
-            (Place::AfterKey, "=" | ":" | "{") => {
+            (Place::AfterKey { labels }, _) if is_scalar && labels < MAX_LABELS => {
+                *place = Place::AfterKey { labels: labels + 1 };
+                self.text += &format!(",{}", quoted(token));
+            }
+            (Place::AfterKey { .. }, "=" | ":" | "{") => {
                 *place = Place::Value;
                 self.text += "]=";
                 if token == "{" {
@@ -108,7 +114,7 @@ impl Rewriter {
                 self.push_value(token)?;
             }
             (Place::Key, _) => return Err("expected the name of a setting"),
-            (Place::AfterKey, _) => return Err("expected `=` or `{` after a name"),
+            (Place::AfterKey { .. }, _) => return Err("expected `=` or `{` after a name"),
             (Place::Value | Place::Item, _) => return Err("expected a value"),
         }
         Ok(())
@@ -240,7 +246,9 @@ fn insert(fields: &mut Map<String, Value>, names: &[&str], mut value: Value) {
     }
     if let Some(earlier) = fields.remove(*key) {
         let items = |value| if let Value::Array(items) = value { items } else { vec![value] };
-        value = Value::Array([items(earlier), items(value)].concat());
+        let mut all = items(earlier);
+        all.extend(items(value));
+        value = Value::Array(all);
     }
     fields.insert((*key).to_owned(), value);
 }
@@ -275,5 +283,6 @@ mod tests {
             assert!(error.starts_with("line 2: ") && !error.contains("secret"), "{text}: {error}");
         }
         assert!(parse(&format!("a = {}{}", "[".repeat(10_000), "]".repeat(10_000))).is_err());
+        assert!(parse(&format!("a {}{{}}", "b ".repeat(100_000))).is_err());
     }
 }
