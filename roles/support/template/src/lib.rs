@@ -9,6 +9,7 @@
 //! - The filter `bool` reads the words `true` and `false`, and `fromjson` reads JSON.
 //! - Equal data gives equal text.
 
+mod limited_output;
 mod text_filters;
 
 use std::fmt::Debug;
@@ -22,6 +23,8 @@ use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Rest, Serde, Stri
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, State, UndefinedBehavior, escape_formatter, filters};
 use serde::{Serialize, Serializer};
 use thiserror::Error;
+
+use crate::limited_output::{LimitedOutput, MAX_OUTPUT};
 
 /// Limits the work of one rendering, so that a template cannot loop forever. 10,000 services need about a million.
 const FUEL: u64 = 10_000_000;
@@ -89,6 +92,10 @@ pub struct TemplateError {
 impl TemplateError {
     fn new(name: &str, text: &str, error: &Error) -> Self {
         let line = error.line().unwrap_or(0);
+        if error.kind() == ErrorKind::WriteFailure {
+            let message = format!("its output has more than {} MiB; look for a loop that repeats too much", MAX_OUTPUT >> 20);
+            return TemplateError { name: name.to_owned(), line, message };
+        }
         let kind = match error.kind() {
             ErrorKind::UndefinedError => "unknown variable or field".to_owned(),
             kind => kind.to_string(),
@@ -163,10 +170,14 @@ impl Template {
     /// Renders the template with the fields of `data` as variables.
     ///
     /// # Errors
-    /// The template uses a variable that does not exist, or a value in a way that is not possible.
+    /// The template uses a variable that does not exist, or a value in a way that is not possible. Or it writes more than 128 MiB.
     pub fn render(&self, data: impl Serialize) -> Result<String, TemplateError> {
         let template = self.environment.get_template(&self.name).expect("it was added with this name");
-        template.render(Serde(data)).map_err(|error| TemplateError::new(&self.name, template.source(), &error))
+        let mut output = LimitedOutput::default();
+        match template.render_captured_to(Serde(data), &mut output) {
+            Ok(_) => Ok(output.into_text()),
+            Err(error) => Err(TemplateError::new(&self.name, template.source(), &error)),
+        }
     }
 }
 
@@ -244,5 +255,11 @@ mod tests {
     fn an_endless_template_is_stopped() {
         let endless = "{% for a in range(100000) %}{% for b in range(100000) %}{% endfor %}{% endfor %}";
         assert!(render(endless).expect_err("too much work").contains("fuel"));
+    }
+
+    #[test]
+    fn a_template_with_too_much_output_is_stopped() {
+        let text = "{% set line = 'x' * 1000000 %}{% for a in range(100000) %}{{ line }}{% endfor %}";
+        assert!(render(text).expect_err("100 GB").contains("128 MiB"));
     }
 }
