@@ -4,6 +4,7 @@
 //! until each has a new result. An awaited check is published as failing, but is not a problem.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::catalog::{CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey};
@@ -15,6 +16,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::file::ServiceDefinitions;
 use crate::flapping::{FlapDetector, SavedHistory};
+use crate::probe_slots::ProbeSlots;
 use crate::probe_task::{ProbeTask, Results, RunningProbe, Start};
 
 /// A change of health is published at once. Further changes within this time after it are published together.
@@ -72,6 +74,7 @@ pub(crate) struct HealthChecks {
     /// When the next change of an output may be accepted.
     next_output: Instant,
     failures: BTreeMap<CheckKey, Failure>,
+    slots: Arc<ProbeSlots>,
     /// Gets the failures of the tasks.
     problems: ProblemSources,
 }
@@ -107,6 +110,7 @@ impl HealthChecks {
             next_status: Instant::now(),
             next_output: Instant::now(),
             failures: BTreeMap::new(),
+            slots: ProbeSlots::new(problems.source()),
             problems,
         }
     }
@@ -143,7 +147,7 @@ impl HealthChecks {
 
     fn start_probe(&mut self, key: CheckKey, probe: ProbeTask, start: Start) {
         let supervisor = self.problems.supervisor(format!("runs the check {:?}", key.id));
-        self.probes.insert(key.clone(), probe.spawn(key, start, supervisor, self.latest.clone()));
+        self.probes.insert(key.clone(), probe.spawn(key, start, Arc::clone(&self.slots), supervisor, self.latest.clone()));
     }
 
     fn await_result(&mut self, key: &CheckKey) {

@@ -20,6 +20,8 @@ pub mod merged_files;
 #[cfg(feature = "io")]
 mod own_addresses;
 #[cfg(feature = "io")]
+mod probe_slots;
+#[cfg(feature = "io")]
 mod probe_task;
 #[cfg(feature = "io")]
 mod program_probe;

@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::http_probe::HttpProbe;
+use crate::probe_slots::ProbeSlots;
 use crate::program_probe;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
@@ -59,7 +60,14 @@ impl ProbeTask {
         ProbeTask { service: service.filter(|_| matches!(check.probe, Probe::Program(_))), check }
     }
 
-    pub(crate) fn spawn(self, key: CheckKey, start: Start, supervisor: Supervisor, results: watch::Sender<Results>) -> RunningProbe {
+    pub(crate) fn spawn(
+        self,
+        key: CheckKey,
+        start: Start,
+        slots: Arc<ProbeSlots>,
+        supervisor: Supervisor,
+        results: watch::Sender<Results>,
+    ) -> RunningProbe {
         let permit = Arc::new(());
         let weak_permit = Arc::downgrade(&permit);
         let report = move |health| {
@@ -70,19 +78,19 @@ impl ProbeTask {
             });
         };
         let mut abort = JoinSet::new();
-        abort.spawn(self.clone().run_supervised(start, supervisor, report));
+        abort.spawn(self.clone().run_supervised(start, slots, supervisor, report));
         RunningProbe { task: self, _abort: abort, _permit: permit }
     }
 
     /// Runs until the task is ended.
-    async fn run_supervised(self, start: Start, mut supervisor: Supervisor, report: impl Fn(Health)) {
-        while supervisor.must_restart(self.run(start, &report), std::future::pending::<()>()).await {
+    async fn run_supervised(self, start: Start, slots: Arc<ProbeSlots>, mut supervisor: Supervisor, report: impl Fn(Health)) {
+        while supervisor.must_restart(self.run(start, &slots, &report), std::future::pending::<()>()).await {
             // The last result may be old. And while a check has none, the host publishes nothing after a start.
             report(Health { status: HealthStatus::Failing, output: "the task that runs the check has failed".to_owned() });
         }
     }
 
-    async fn run(&self, start: Start, report: impl Fn(Health)) {
+    async fn run(&self, start: Start, slots: &ProbeSlots, report: impl Fn(Health)) {
         let check = &self.check;
         let interval = check.interval.max(MIN_INTERVAL);
         let mut http = HttpProbe::default();
@@ -92,11 +100,13 @@ impl ProbeTask {
         let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
         loop {
             let no_answer = |_| Err(format!("no answer within {} s", check.timeout.as_secs_f64()));
+            let turn = slots.turn_for(&check.probe).await;
             let result = match &check.probe {
                 Probe::Url(probe) => timeout(check.timeout, http.run(probe)).await.unwrap_or_else(no_answer),
                 Probe::Program(command) => program_probe::run(command, self.service.as_ref(), check.timeout).await,
                 _ => return,
             };
+            drop(turn);
             let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
             if let Some(health) = state.update(check, status, &output) {
                 report(health);
@@ -225,7 +235,13 @@ mod tests {
         let (sender, mut results) = watch::channel(Results::new());
         // The task ends, because this check has nothing to probe.
         let task = ProbeTask::new(&CheckSpec::default(), None);
-        let task = task.spawn(CheckKey::with_id("a".to_owned(), ""), Start::New, sources.supervisor("checks web"), sender);
+        let task = task.spawn(
+            CheckKey::with_id("a".to_owned(), ""),
+            Start::New,
+            ProbeSlots::new(sources.source()),
+            sources.supervisor("checks web"),
+            sender,
+        );
         problems.wait_for(|problems| problems.iter().any(|problem| problem.contains("checks web"))).await.unwrap();
         results.wait_for(|results| results.values().any(|health| health.status == HealthStatus::Failing)).await.unwrap();
         drop(task);
