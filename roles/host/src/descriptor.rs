@@ -16,7 +16,7 @@ use crate::file::HostFileRules;
 use crate::folder_change::FolderUpdate;
 use crate::merged_files::MergedHost;
 use crate::publisher::{self, HostSettings, Publisher};
-use crate::role::{CheckedHostRole, HostRole};
+use crate::role::{CheckedHostRole, ClusterFacts, HostRole};
 use crate::services::{RegisteredFile, read_last_valid};
 use crate::watch::{FolderWatch, WatchError};
 
@@ -52,8 +52,7 @@ pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledR
 }
 
 fn install(settings: HostSettings) -> InstalledRole {
-    (CheckedHostRole, HostFolder { settings, is_drained: watch::Sender::new(false), running: None, inotify_error: None, registry: None })
-        .into()
+    (CheckedHostRole, HostFolder { settings, facts: watch::Sender::default(), running: None, inotify_error: None, registry: None }).into()
 }
 
 /// What host files may contain, according to the settings of the role.
@@ -76,14 +75,14 @@ struct HostFolder {
     settings: HostSettings,
     /// The task that publishes changes, and the sender that stops it when it is dropped.
     running: Option<(watch::Sender<()>, JoinHandle<()>)>,
-    is_drained: watch::Sender<bool>,
+    facts: watch::Sender<ClusterFacts>,
     /// Why inotify is not available, if so. `None` before the start.
     inotify_error: Option<watch::Receiver<InotifyError>>,
     /// Changes the services on request. `None` before the start, and if the node has no data folder.
     registry: Option<Arc<ServiceRegistry>>,
 }
 
-impl Apply<Option<bool>> for HostFolder {
+impl Apply<Option<ClusterFacts>> for HostFolder {
     type Error = WatchError;
 
     async fn start(&mut self, node: RoleContext) -> Result<(), WatchError> {
@@ -95,9 +94,8 @@ impl Apply<Option<bool>> for HostFolder {
         let (inotify_error, current_inotify_error) = watch::channel(watch::channel(None).1);
         let (stop, stop_signal) = watch::channel(());
         let (starting, started) = oneshot::channel();
-        let is_drained = self.is_drained.subscribe();
-        let mut publisher =
-            RoleTask { node, settings, requests, is_drained, starting: Some(starting), inotify_error, sources, watch: None };
+        let facts = self.facts.subscribe();
+        let mut publisher = RoleTask { node, settings, requests, facts, starting: Some(starting), inotify_error, sources, watch: None };
         publisher.watch = Some(publisher.start_watch().await?);
         self.registry = registry;
         self.inotify_error = Some(current_inotify_error);
@@ -117,10 +115,10 @@ impl Apply<Option<bool>> for HostFolder {
         Ok(())
     }
 
-    /// Passes a drain of the host on, and reports that inotify is not available. The node calls this again until it is.
-    async fn apply(&mut self, is_drained: Arc<Option<bool>>) -> Result<(), WatchError> {
-        if let Some(is_drained) = *is_drained {
-            self.is_drained.send_replace(is_drained);
+    /// Passes the facts on, and reports that inotify is not available. The node calls this again until it is.
+    async fn apply(&mut self, facts: Arc<Option<ClusterFacts>>) -> Result<(), WatchError> {
+        if let Some(facts) = *facts {
+            self.facts.send_replace(facts);
         }
         match self.inotify_error.as_ref().and_then(|watch| watch.borrow().borrow().clone()) {
             Some(reason) => Err(WatchError::NoInotify { folder: self.settings.folder.clone(), reason }),
@@ -158,7 +156,7 @@ struct RoleTask {
     settings: HostSettings,
     requests: mpsc::Receiver<publisher::Request>,
     /// It never reads a value, so each of its clones begins with the current one.
-    is_drained: watch::Receiver<bool>,
+    facts: watch::Receiver<ClusterFacts>,
     /// Dropped when the task is ready to publish.
     starting: Option<oneshot::Sender<()>>,
     inotify_error: watch::Sender<InotifyError>,
@@ -198,7 +196,7 @@ impl RoleTask {
         publisher.start(std::mem::take(first)).await;
         drop(starting);
         tokio::select! {
-            () = publisher.run(&mut self.requests, self.is_drained.clone()) => {}
+            () = publisher.run(&mut self.requests, self.facts.clone()) => {}
             () = stopped(stop_signal) => publisher.stop().await,
         }
     }

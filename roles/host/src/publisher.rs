@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::file::{HostDefinition, HostFile, HostFileRules};
 use crate::folder_change::FolderUpdate;
 use crate::own_addresses::foreign_address;
+use crate::role::ClusterFacts;
 use crate::services::{OwnServices, Policy, stopped};
 use crate::watch::FolderWatch;
 
@@ -108,8 +109,8 @@ impl<'a> Publisher<'a> {
         self.services.hand_over().await;
     }
 
-    /// Returns only if the watch fails. `is_drained` changes when the node first knows it, and with each drain and resume of the host.
-    pub(crate) async fn run(&mut self, requests: &mut mpsc::Receiver<Request>, mut is_drained: watch::Receiver<bool>) {
+    /// Returns only if the watch fails. `facts` changes when the node first knows them, and with each drain and resume of the host.
+    pub(crate) async fn run(&mut self, requests: &mut mpsc::Receiver<Request>, mut facts: watch::Receiver<ClusterFacts>) {
         self.services.wait_for_first_results().await;
         loop {
             self.publish_changes().await;
@@ -122,8 +123,9 @@ impl<'a> Publisher<'a> {
                 },
                 1.. = requests.recv_many(&mut batch, BATCH) => self.answer(batch).await,
                 () = self.services.checks.changed() => self.services.has_changed = true,
-                Ok(()) = is_drained.changed() => {
-                    let is_drained = *is_drained.borrow_and_update();
+                Ok(()) = facts.changed() => {
+                    let ClusterFacts { is_drained, has_reserves } = *facts.borrow_and_update();
+                    self.services.has_reserves = has_reserves;
                     self.services.set_host_drained(is_drained).await;
                 }
                 () = at(maintenance) => self.services.maintain(self.watch).await,

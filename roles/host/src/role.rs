@@ -20,21 +20,32 @@ impl Role for HostRole {
     fn desired(&self, _view: &View) {}
 }
 
+/// What the cluster has decided about a host.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClusterFacts {
+    /// Whether the host is drained.
+    pub is_drained: bool,
+    /// Whether all readers accept the reserves beyond the limits of its services.
+    pub has_reserves: bool,
+}
+
 /// Like [`HostRole`], for a host that runs health checks. These start again when its drain ends.
 #[cfg(feature = "io")]
 pub(crate) struct CheckedHostRole;
 
 #[cfg(feature = "io")]
 impl Role for CheckedHostRole {
-    /// Whether the host is drained. `None` while it is not a member.
-    type Desired = Option<bool>;
+    /// `None` while the host is not a member.
+    type Desired = Option<ClusterFacts>;
 
     fn spec(&self) -> RoleSpec {
         HostRole.spec()
     }
 
-    fn desired(&self, view: &View) -> Option<bool> {
-        view.member(view.node).map(|own| own.is_drained)
+    fn desired(&self, view: &View) -> Option<ClusterFacts> {
+        let has_reserves = view.cluster_state.has_feature(hivemind_types::wire::feature::V0_1_3);
+        view.member(view.node).map(|own| ClusterFacts { is_drained: own.is_drained, has_reserves })
     }
 }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_host::role::ClusterFacts;
 use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, Target};
 use hivemind_sections::{Health, HealthStatus};
 use tempfile::TempDir;
@@ -94,14 +95,14 @@ impl Event {
                 change_all(&host, |target| Change::Drain(target, None)).await;
             }
             Event::ResumeOfHost | Event::ResumeOfStoppedHost => {
-                host.role.apply(Arc::new(Some(true))).await.expect("inotify works");
+                host.role.apply(Arc::new(Some(ClusterFacts { is_drained: true, ..ClusterFacts::default() }))).await.expect("inotify works");
                 until_healthy(&mut host, &[]).await;
                 if matches!(self, Event::ResumeOfStoppedHost) {
                     host.stop().await;
                     host = Host::start(machine.root.path()).await;
                     answer(machine.next_probe().await, 200).await;
                 }
-                host.role.apply(Arc::new(Some(false))).await.expect("inotify works");
+                host.role.apply(Arc::new(Some(ClusterFacts::default()))).await.expect("inotify works");
             }
             Event::Recheck => change_all(&host, Change::Recheck).await,
             Event::Crash => {

@@ -9,4 +9,5 @@ mod invalid_files;
 mod merged_files;
 mod probes;
 mod published_services;
+mod reserves;
 mod valid_files;

@@ -50,10 +50,17 @@ struct Site {
 
 impl Site {
     fn new() -> Self {
+        Site::with_options(&[])
+    }
+
+    fn with_options(options: &[&str]) -> Self {
         let [dns, consul] = [(); 2].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port())));
         let host = Host::new();
         let settings = format!("--set dns_processor.listen={dns} --set consul_api.listen={consul} --set http.anonymous=write");
-        host.init_with(&format!("--roles host,dns_processor,consul_api {settings}").split(' ').collect::<Vec<_>>()).success();
+        host.init_with(
+            &format!("--roles host,dns_processor,consul_api {settings}").split(' ').chain(options.iter().copied()).collect::<Vec<_>>(),
+        )
+        .success();
         fs::write(host.path("hosts.d/host.toml"), "addresses = [\"192.0.2.1\"]").unwrap();
         Site { host, dns, consul }
     }
@@ -316,12 +323,16 @@ fn a_grant_reaches_only_instances_with_an_id_and_never_runs_a_program() {
 }
 
 #[test]
-fn a_host_has_1024_instances_from_all_sources_together() {
-    let site = Site::new();
+fn without_reserves_a_host_has_1024_instances_from_all_sources_together() {
+    let site = Site::with_options(&["--hold-features"]);
     let service = |number| format!("[[service]]\nname = 'app{number}'\nport = 80\ntags = ['traefik.http.routers.app{number}.tls=true']\n");
     site.write_file("many", &(0..1022).map(service).collect::<String>());
     let _daemon = site.host.start_daemon();
-    site.run("service create plain --port 80");
+    for feature in ["sessions", "services-2"] {
+        site.run(&format!("features release {feature}"));
+        site.run(&format!("features enable {feature}"));
+    }
+    until(|| "the feature".to_owned(), || (run(&site.host, "service create plain --port 80").status == 0).then_some(()));
     site.run("service create last --port 80 --id last");
     for line in ["service create more --port 80", "service create more --port 80 --id more"] {
         let refused = run(&site.host, line);

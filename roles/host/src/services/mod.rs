@@ -4,6 +4,7 @@ mod draft;
 mod last_stop;
 mod registered_file;
 mod registrations;
+mod reserve;
 mod rollout_drains;
 mod store;
 
@@ -14,6 +15,7 @@ use std::time::Duration;
 use hivemind_sections::SectionError;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Unavailable};
 use hivemind_sections::catalog::{Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, ServiceKey, Target};
+use hivemind_sections::internal::{ServicesSize, check_services, size_of_services};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::wire::feature::SERVICES_2;
 use tokio::time::{Instant, timeout};
@@ -44,6 +46,8 @@ pub(crate) struct OwnServices {
     pub(crate) labels: Vec<String>,
     pub(crate) is_ephemeral: bool,
     pub(crate) is_shutting_down: bool,
+    /// Whether all readers accept the reserves beyond the limits.
+    pub(crate) has_reserves: bool,
     /// See [`ChangeRequest::keeps_reports`].
     host_resume_keeps_reports: bool,
     pub(crate) registered_file: RegisteredFile,
@@ -72,6 +76,7 @@ impl OwnServices {
             labels: Vec::new(),
             is_ephemeral: false,
             is_shutting_down: false,
+            has_reserves: false,
             host_resume_keeps_reports: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
@@ -160,7 +165,8 @@ impl OwnServices {
     /// # Errors
     /// It does not fit together with the registered services. Nothing was changed.
     pub(crate) async fn set_files(&mut self, host: &HostDefinition) -> Result<(), SectionError> {
-        host.services.and(&self.registrations.with_id).without_results().check_size()?;
+        let limit = if self.has_reserves { ServicesSize::FOR_HOST_FILES } else { ServicesSize::LIMIT };
+        check_services(&host.services.and(&self.registrations.with_id).without_results(), limit)?;
         self.store.save_last_valid(host).await;
         self.in_files = Some(host.services.clone());
         if self.update_checks() {
@@ -266,7 +272,8 @@ impl OwnServices {
         }
         let in_files = merged.or_else(|| self.in_files.clone()).unwrap_or_default();
         let services = next.with_drains(in_files.and(&next.with_id).without_results());
-        services.check_size().map_err(|error| Conflict(format!("nothing was changed, because this host would exceed a limit: {error}")))?;
+        self.check_size(&services, request, effects)
+            .map_err(|error| Conflict(format!("nothing was changed, because this host would exceed a limit: {error}")))?;
         let is_released_format = || {
             !effects.has_new_options
                 && tables.as_ref().is_none_or(ServiceTables::is_released_format)
@@ -279,6 +286,17 @@ impl OwnServices {
             )));
         }
         Ok(tables)
+    }
+
+    fn check_size(&self, next: &HostServices, request: &ChangeRequest, effects: &Effects) -> Result<(), SectionError> {
+        match next.check_size() {
+            Err(_) if self.has_reserves => {
+                // While others use the reserve, a caller can still replace its instances.
+                let current = size_of_services(&self.registrations.with_drains(self.all().without_results()));
+                check_services(next, reserve::limit_for(request, effects).at_least(current))
+            }
+            result => result,
+        }
     }
 
     /// Discards the results of the instances that may have new processes. That comes first, so no file has a resume with an old report.

@@ -9,6 +9,7 @@ use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_sections::catalog::{CheckKey, Probe, Redirects, ServiceKey};
+use hivemind_sections::internal::{ServicesSize, check_services};
 use hivemind_sections::{CheckDefinition, Health, Instance, RouteOptions, ServiceRequestError};
 use hivemind_types::ids::Digest256;
 use hivemind_types::keys::hash;
@@ -187,7 +188,7 @@ fn read_instances(path: &Path) -> Result<Registrations, Box<dyn Error>> {
     let file: InstancesFile = read(path, |text| serde_json::from_str(text))?;
     let services = file.services();
     services.checks.iter().try_for_each(|(key, check)| validate_check(key, check))?;
-    services.without_results().check_size()?;
+    check_services(&services.without_results(), ServicesSize::FOR_HOST_FILES)?;
     let drains = file.instances.into_iter().filter_map(|(id, instance)| Some((ServiceKey::Id(id), instance.drain?)));
     Ok(Registrations { with_id: Arc::new(services), drains: drains.collect(), ..Registrations::default() })
 }

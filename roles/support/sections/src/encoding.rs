@@ -17,16 +17,17 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{CheckState, HostServices, OutsideNode, RegistryHost, ServiceEntry, is_default};
-use crate::limits::{MAX_CHECK_OUTPUT, MAX_SERVICES_TEXT};
+use crate::limits::{MAX_CHECK_OUTPUT, check_bytes};
 use crate::released::{Instance, InstanceList, RegisteredHost, RegisteredService};
+use crate::services_size::ServicesSize;
 use crate::{Section, SectionError, Service, ServiceSection};
 
 /// The start of a compressed section, with the number of its format. No JSON starts like this.
 const COMPRESSED: &[u8] = b"\0services 2\0";
 /// The level of compression. Higher ones take much longer, and save little.
 const LEVEL: u8 = 4;
-/// The bytes of a section that stay free for the statuses of checks, which change without a request.
-const RESERVE: usize = 8 << 10;
+/// The most JSON that a compressed section has, in bytes.
+const MAX_TEXT: usize = ServicesSize::FOR_HOST_FILES.text;
 /// The size of the instances with an id that 0.1.1 accepts, with the longest outputs.
 const RELEASED_LIST_LIMIT: usize = 112 << 10;
 
@@ -118,15 +119,29 @@ fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, SectionError> {
     serde_json::from_slice(bytes).map_err(|error| SectionError::from_json(&error))
 }
 
-fn within(limit: usize, what: &'static str, bytes: Vec<u8>) -> Result<Vec<u8>, SectionError> {
-    if bytes.len() > limit {
-        return Err(SectionError::TooLarge { what, size: bytes.len(), max: limit });
-    }
-    Ok(bytes)
-}
-
 fn compress(json: &[u8]) -> Vec<u8> {
     [COMPRESSED, &compress_to_vec(json, LEVEL)].concat()
+}
+
+/// Measures services, whatever their checks find.
+pub fn size_of_services(services: &HostServices) -> ServicesSize {
+    let json = to_json(&services.with_outputs(""));
+    // Most hosts never need the compressor, or its memory. And too long a text is refused anyway.
+    let needs_compression = (ServicesSize::LIMIT.compressed / 2..=MAX_TEXT).contains(&json.len());
+    let compressed = if needs_compression { compress(&json).len() } else { json.len() };
+    ServicesSize { text: json.len(), compressed, ..services.counts() }
+}
+
+/// Like [`HostServices::check_size`], for any limit.
+///
+/// # Errors
+/// The first limit that the services exceed.
+pub fn check_services(services: &HostServices, limit: ServicesSize) -> Result<(), SectionError> {
+    services.check_limits(limit)?;
+    for entry in &services.entries {
+        check_bytes("one service", to_json(entry).len(), SECTION_LIMIT)?;
+    }
+    size_of_services(services).check(limit)
 }
 
 impl HostServices {
@@ -135,17 +150,7 @@ impl HostServices {
     /// # Errors
     /// The first limit that they exceed.
     pub fn check_size(&self) -> Result<(), SectionError> {
-        self.check()?;
-        for entry in &self.entries {
-            within(SECTION_LIMIT, "one service", to_json(entry))?;
-        }
-        let json = to_json(&self.with_outputs(""));
-        // Most hosts never need the compressor, or its memory.
-        if json.len() > SECTION_LIMIT - RESERVE {
-            let json = within(MAX_SERVICES_TEXT, "the text of all services", json)?;
-            within(SECTION_LIMIT - RESERVE, "the compressed text of all services", compress(&json))?;
-        }
-        Ok(())
+        check_services(self, ServicesSize::LIMIT)
     }
 
     /// Whether 0.1.1 accepts as many services, whatever their checks find.
@@ -179,7 +184,7 @@ impl HostServices {
     }
 
     fn encode_compressed(&self) -> Option<Vec<u8>> {
-        let json = Some(to_json(self)).filter(|json| json.len() <= MAX_SERVICES_TEXT)?;
+        let json = Some(to_json(self)).filter(|json| json.len() <= ServicesSize::LIMIT.text)?;
         Some(compress(&json)).filter(|bytes| bytes.len() <= SECTION_LIMIT)
     }
 }
@@ -188,7 +193,7 @@ impl Section for HostServices {
     const KIND: &'static str = ServiceSection::KIND;
 
     fn check(&self) -> Result<(), SectionError> {
-        self.check_limits()
+        self.check_limits(ServicesSize::FOR_HOST_FILES)
     }
 
     fn encode(&self) -> Vec<u8> {
@@ -200,7 +205,7 @@ impl Section for HostServices {
     fn decode(bytes: &[u8]) -> Result<Self, SectionError> {
         let mut host: HostServices = match bytes.strip_prefix(COMPRESSED) {
             Some(compressed) => {
-                let json = decompress_to_vec_with_limit(compressed, MAX_SERVICES_TEXT);
+                let json = decompress_to_vec_with_limit(compressed, MAX_TEXT);
                 from_json(&json.map_err(|error| SectionError::Decode(error.to_string()))?)?
             }
             None => PlainSection::parse(bytes)?.into_model()?,
@@ -310,7 +315,7 @@ mod tests {
 
     #[test]
     fn a_damaged_or_inflated_section_is_rejected() {
-        let inflated = compress(format!("{{{}}}", " ".repeat(MAX_SERVICES_TEXT)).as_bytes());
+        let inflated = compress(format!("{{{}}}", " ".repeat(MAX_TEXT)).as_bytes());
         for bytes in [&inflated[..], &inflated[..100], COMPRESSED] {
             assert!(matches!(HostServices::decode(bytes), Err(SectionError::Decode(_))));
         }

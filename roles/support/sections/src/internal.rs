@@ -5,6 +5,8 @@ pub use hivemind_types::internal::{HostTrials, PortState, PortTrials};
 pub use crate::catalog::choice::{Standing, Tally};
 pub use crate::catalog::silent_host::{ON_EPHEMERAL_HOST, SilentHost, is_on_loopback};
 pub use crate::catalog::trial_plan::{PlannedHost, TrialPlan, TrialPlanner};
+pub use crate::encoding::{check_services, size_of_services};
 pub use crate::proxy_handle::{ProxyHandle, RouteVerdict, is_server_name_of};
 pub use crate::readable_routes::readable_routes;
 pub use crate::route_history::{FormerRoute, Moment, NameHistory, RouteHistory};
+pub use crate::services_size::ServicesSize;

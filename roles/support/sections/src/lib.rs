@@ -28,6 +28,7 @@ mod record_text;
 mod released;
 mod route_history;
 mod service_registry;
+mod services_size;
 mod shown_url;
 pub mod spelling;
 mod url;

@@ -14,7 +14,7 @@ use crate::{DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordDa
 
 /// Maximum number of addresses per host.
 pub const MAX_ADDRESSES: usize = 64;
-/// Maximum number of instances that a host publishes.
+/// Maximum number of instances that a host publishes. If one caller uses them up, others have a small reserve.
 pub const MAX_INSTANCES: usize = 1024;
 /// Maximum number of checks per host.
 pub const MAX_CHECKS: usize = 2048;
@@ -148,6 +148,10 @@ pub fn short_line(output: &str) -> String {
 
 pub(crate) fn check_count(what: &'static str, count: usize, max: usize) -> Result<(), SectionError> {
     if count > max { Err(SectionError::TooMany { what, count, max }) } else { Ok(()) }
+}
+
+pub(crate) fn check_bytes(what: &'static str, size: usize, max: usize) -> Result<(), SectionError> {
+    if size > max { Err(SectionError::TooLarge { what, size, max }) } else { Ok(()) }
 }
 
 fn check_canonical(name: &str, form: &str) -> Result<(), SectionError> {

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::check::CheckState;
 use super::entry::{ServiceEntry, ServiceKey};
 use super::is_default;
-use crate::limits::{MAX_CHECKS, MAX_DNS_TAGS, MAX_HOST_CHECKS, MAX_INSTANCES, check_count, short_line};
+use crate::limits::{MAX_HOST_CHECKS, check_count, short_line};
+use crate::services_size::ServicesSize;
 use crate::{HealthStatus, SectionError};
 
 /// The content of the section `service`. Read and write it through [`Section`](crate::Section), which knows its encodings.
@@ -114,11 +115,19 @@ impl HostServices {
         }
     }
 
-    pub(crate) fn check_limits(&self) -> Result<(), SectionError> {
-        check_count("services", self.entries.len(), MAX_INSTANCES)?;
-        check_count("checks", self.checks().count(), MAX_CHECKS)?;
+    /// The measures that need no encoding.
+    pub(crate) fn counts(&self) -> ServicesSize {
+        ServicesSize {
+            instances: self.entries.len(),
+            checks: self.checks().count(),
+            dns_tags: self.entries.iter().map(ServiceEntry::dns_tag_count).sum(),
+            ..ServicesSize::default()
+        }
+    }
+
+    pub(crate) fn check_limits(&self, limit: ServicesSize) -> Result<(), SectionError> {
+        self.counts().check(limit)?;
         check_count("checks of the whole host", self.host_checks.len(), MAX_HOST_CHECKS)?;
-        check_count("tags in DNS", self.entries.iter().map(ServiceEntry::dns_tag_count).sum(), MAX_DNS_TAGS)?;
         let mut seen = BTreeSet::new();
         match self.entries.iter().find(|entry| !seen.insert(entry.key())) {
             Some(entry) => Err(SectionError::DuplicateEntry { what: format!("the service {:?}", short_line(&entry.key().to_string())) }),

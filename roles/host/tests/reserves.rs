@@ -1,0 +1,57 @@
+//! One caller cannot keep the others from publishing services.
+
+use std::fs;
+use std::ops::Range;
+use std::sync::Arc;
+
+use hivemind_host::role::ClusterFacts;
+use hivemind_sections::ServiceRequestError::{self, Conflict};
+use hivemind_sections::catalog::{Change, ChangeRequest, ServiceEntry};
+use hivemind_types::wire::access::CredentialId;
+
+use crate::published_services::{Host, folder};
+
+async fn register(host: &Host, caller: u64, ids: Range<u16>, port: u16) -> Result<(), ServiceRequestError> {
+    let put = |id| {
+        let mut entry = ServiceEntry::new("web", port);
+        entry.id = Some(format!("{caller}-{id}"));
+        entry.credential = Some(CredentialId(caller));
+        Change::Put(Box::new(entry))
+    };
+    let mut request = ChangeRequest::new(ids.map(put).collect());
+    request.requester.credential = Some(CredentialId(caller));
+    host.registry.change(request).await.map(drop)
+}
+
+async fn enable_reserves(host: &mut Host) {
+    host.role.apply(Arc::new(Some(ClusterFacts { has_reserves: true, ..ClusterFacts::default() }))).await.unwrap();
+}
+
+async fn until_published(host: &mut Host, instances: usize) {
+    while host.next_section().await.entries.len() != instances {}
+}
+
+#[tokio::test]
+async fn other_callers_and_host_files_each_have_a_reserve_once_all_readers_accept_it() {
+    let root = folder(&[]);
+    let add_file = |name| fs::write(root.path().join(format!("hosts.d/{name}.toml")), format!("[[service]]\nname = '{name}'\nport = 1\n"));
+    let mut host = Host::start(root.path()).await;
+    register(&host, 1, 0..1024, 80).await.unwrap();
+    assert!(matches!(register(&host, 2, 0..1, 80).await, Err(Conflict(_))));
+
+    add_file("db").unwrap();
+    enable_reserves(&mut host).await;
+    until_published(&mut host, 1025).await;
+    assert!(matches!(register(&host, 1, 1024..1025, 80).await, Err(Conflict(_))));
+    register(&host, 2, 0..31, 80).await.unwrap();
+    assert!(matches!(register(&host, 3, 0..1, 80).await, Err(Conflict(_))));
+    register(&host, 1, 0..1, 81).await.expect("a replacement needs no room");
+    add_file("mail").unwrap();
+    until_published(&mut host, 1057).await;
+    host.stop().await;
+
+    let mut host = Host::start(root.path()).await;
+    enable_reserves(&mut host).await;
+    until_published(&mut host, 1057).await;
+    host.stop().await;
+}
