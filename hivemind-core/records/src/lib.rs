@@ -51,10 +51,15 @@ pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
     pub use crate::region::table_copy::answer_from_copy;
+    pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
+    pub use crate::repair::digest_exchange::SnapshotSource;
+    pub use crate::repair::digester::Digester;
+    pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
     pub use crate::request::{
         Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry, Readiness, Refusal, Reply, Request, Rules,
         Written, wire,
     };
+    pub use crate::state::digest::{Agreement, ContentDigest, Difference};
 
     /// A struct for each request to a region.
     pub mod requests {

@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `replicas` | starts and stops replicas, as the cluster state says |
 //! | `retention` | sets copies aside, and deletes them when that loses nothing |
+//! | `differing` | sets a copy aside that differs from those of the other voters |
 //! | `set_aside` | the list of these copies, and their format on disk |
 //! | `recovery` | lists the copies, and continues a region with one |
 //! | `choice` | compares the copies of several hosts |
@@ -18,6 +19,7 @@
 //! | `record_files` | decides when a file of records is deleted |
 
 mod choice;
+mod differing;
 mod host;
 mod log_failures;
 mod record_files;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bytes::Bytes;
 use hivemind_records::internal::{Query, wire};
 
 use super::set_aside::{CopyLabel, Place, SetAsideCopy};
@@ -35,6 +36,14 @@ pub(crate) struct ControlCopy {
     pub(crate) encoder: Box<dyn SnapshotEncoder + Send>,
     /// The cluster state in it.
     pub(crate) cluster_state: ClusterState,
+}
+
+impl ControlCopy {
+    pub(super) fn encode(mut self) -> Bytes {
+        let mut bytes = Vec::new();
+        let _complete = self.encoder.encode_next(usize::MAX, &mut bytes);
+        bytes.into()
+    }
 }
 
 impl RegionCopies {
@@ -144,11 +153,7 @@ impl RegionCopies {
                 label.history = recovery.epoch.history();
             }
         }
-        label.control = control.map(|mut control| {
-            let mut bytes = Vec::new();
-            let _complete = control.encoder.encode_next(usize::MAX, &mut bytes);
-            bytes.into()
-        });
+        label.control = control.map(ControlCopy::encode);
         let write = self.set_aside.store(label, &*data);
         self.outputs.push_back(Output::Persist(write));
     }
@@ -222,6 +227,9 @@ impl RegionCopies {
 
 /// Whether a copy is not needed any more if its group confirms a read.
 fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>) -> bool {
+    if label.differs() {
+        return false;
+    }
     if label.group != GLOBAL {
         return state.regions().contains_key(&label.group) && !is_of_other_history(label, state);
     }
@@ -241,5 +249,5 @@ fn keeps_all_of_global(recovery: &Recovery, host: &HostView<'_>) -> bool {
 /// Whether the cluster may use the id of a copy's group for another group: two recoveries began a generation with the same number.
 fn is_of_other_history(label: &CopyLabel, state: &ClusterState) -> bool {
     let (generation, tag) = label.history;
-    label.group.generation() == generation && state.epoch().generation == generation && state.epoch().tag != tag
+    label.group.generation() == generation && state.epoch().generation == generation && state.epoch().tag != tag && !label.differs()
 }

@@ -1,7 +1,8 @@
 //! The copies of regions that this node has set aside.
 //!
 //! A node that stops a replica for good sets its data aside. It deletes the copy in three cases:
-//! - the same Raft group confirms a linearizable read, so a running majority has all acknowledged records of the copy;
+//! - the same Raft group confirms a linearizable read, so a running majority has all acknowledged records of the copy, unless that
+//!   [differs](super::differing);
 //! - an operator has deleted the region, or this copy;
 //! - the region continues with this copy on this node.
 //!
@@ -29,6 +30,9 @@ const VERSION: u8 = 1;
 /// The maximum size of an encoded [`CopyLabel`], which can contain the state of the control plane.
 const MAX_LABEL_BYTES: usize = 1 << 30;
 
+/// The tag in [`CopyLabel::history`] if no history is known to have all records of the copy.
+pub(super) const NO_HISTORY: u64 = u64::MAX;
+
 /// What the cluster state said about a region. Its log does not contain that.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RegionLabel {
@@ -54,6 +58,11 @@ pub(super) struct CopyLabel {
 impl CopyLabel {
     pub(super) fn name(&self) -> Option<&RegionName> {
         self.region.as_ref().map(|region| &region.name)
+    }
+
+    /// Whether the copy has differed from those of the other voters.
+    pub(super) fn differs(&self) -> bool {
+        self.history.1 == NO_HISTORY
     }
 
     pub(super) fn info(&self) -> CopyInfo {
@@ -157,7 +166,8 @@ impl SetAsideCopies {
         let slot_of = |copy: &SetAsideCopy| if let Place::Slot { slot, .. } = copy.place { Some(slot) } else { None };
         let is_same =
             |copy: &SetAsideCopy| (copy.label.group, copy.label.end, copy.label.revision) == (label.group, label.end, label.revision);
-        let same = self.take(|copy| is_same(copy) && slot_of(copy).is_some()).first().and_then(slot_of);
+        let same =
+            self.take(|copy| is_same(copy) && copy.label.differs() == label.differs() && slot_of(copy).is_some()).first().and_then(slot_of);
         let is_free = |slot: &GroupId| !self.unreadable.contains(slot) && self.copies.iter().all(|copy| slot_of(copy) != Some(*slot));
         let slot = same.or_else(|| (1..u16::MAX).map(GroupId::slot).find(is_free)).expect("the disk is full before all slots are");
         let mut bytes = vec![VERSION];

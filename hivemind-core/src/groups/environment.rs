@@ -1,11 +1,13 @@
 //! What all groups of a node share, including groups that are created later.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hivemind_records::store::Files;
 
 use super::group::Group;
-use super::{AccessRules, InstalledGroup, Workplace};
+use super::{AccessRules, InstalledGroup, LogEnd, Workplace};
+use crate::ids::GroupId;
 
 #[derive(Default)]
 pub(super) struct Environment {
@@ -13,12 +15,17 @@ pub(super) struct Environment {
     pub(super) workplace: Option<Arc<Workplace>>,
     pub(super) access_rules: AccessRules,
     pub(super) is_disk_full: bool,
+    /// See [`Groups::set_differing_ends`](super::Groups::set_differing_ends).
+    pub(super) differing_ends: BTreeMap<GroupId, LogEnd>,
     /// Why the logs cannot be used now, although they may be intact.
     pub(super) unreadable: Option<String>,
 }
 
 impl Environment {
-    pub(super) fn new_group(&self, installed: InstalledGroup) -> Group {
+    pub(super) fn new_group(&self, mut installed: InstalledGroup) -> Group {
+        if let Some(end) = self.differing_ends.get(&installed.id) {
+            installed.replica.set_differing_end(*end);
+        }
         let mut group = Group::new(installed.with_files(self.files.as_ref()));
         group.replica.is_disk_full = self.is_disk_full;
         group.replica.workplace = self.workplace.clone();

@@ -319,6 +319,7 @@ impl Group {
             ReplicaOutput::UnknownData(data) => self.fail(data.to_string()),
             ReplicaOutput::Answer { asker, answer } => self.serve(|requests, place| requests.answer(asker, answer, place, ctx)),
             ReplicaOutput::Unanswered { request, query } => self.requests.ask_others(request, query, ctx),
+            ReplicaOutput::Differs(end, data) => self.outputs.push_back(GroupsOutput::Differs { group: self.id, end, data }),
             ReplicaOutput::ObsoleteFiles(files) => self.outputs.push_back(GroupsOutput::ObsoleteFiles { group: self.id, files }),
             ReplicaOutput::ReadIndex { id, index } => self.serve(|requests, place| requests.on_read_index(id, index, place, ctx)),
         }

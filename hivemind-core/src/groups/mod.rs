@@ -92,6 +92,8 @@ pub(crate) enum GroupsOutput {
     Persist { group: GroupId, number: u64, writes: Vec<Write> },
     /// A group needs the room of these files, although its snapshot names them.
     ObsoleteFiles { group: GroupId, files: Vec<FileId> },
+    /// Set this data aside before the next write of its group, because it differs from that of the other voters.
+    Differs { group: GroupId, end: LogEnd, data: Box<dyn FrozenCopy> },
     /// The outcome of a proposal of the driver.
     Outcome { request: RequestId, outcome: GroupOutcome },
     /// A group has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
@@ -160,6 +162,16 @@ impl Groups {
         for group in self.groups.values_mut() {
             group.run(|replica| replica.set_files(Some(files)));
         }
+    }
+
+    /// The last entry at which each group has set its data aside, because that differed. Call this before the first input.
+    pub(crate) fn set_differing_ends(&mut self, ends: BTreeMap<GroupId, LogEnd>) {
+        for (id, end) in &ends {
+            if let Some(group) = self.groups.get_mut(id) {
+                group.run(|replica| replica.set_differing_end(*end));
+            }
+        }
+        self.environment.differing_ends = ends;
     }
 
     /// Where the groups work on their data. Call this before the first input.

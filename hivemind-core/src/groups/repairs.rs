@@ -20,6 +20,8 @@ use crate::wire::event::VotingStatus;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The same, for a leader that does not know which voter can go on.
 const BLIND_RETRY_DELAY: Duration = Duration::from_secs(5);
+/// A copy that differs asks this often for a leader from the majority. Then any leader serves, unless that knows of a difference itself.
+const MAX_LEADER_REQUESTS: u32 = 30;
 
 #[derive(Default)]
 pub(super) struct Repairs {
@@ -27,6 +29,8 @@ pub(super) struct Repairs {
     /// The receiver and the number of the last question.
     asked: Option<(NodeId, u64)>,
     next_attempt: Time,
+    /// See [`MAX_LEADER_REQUESTS`].
+    leader_requests: u32,
     /// The voters that the control plane has chosen for the group.
     pub(super) chosen: OrdMap<NodeId, VotingStatus>,
 }
@@ -81,12 +85,23 @@ impl Repairs {
         if ctx.now.time < self.next_attempt {
             return;
         }
+        let majority = group.agreeing_voters().map(|voters| voters & &others).unwrap_or_default();
+        if majority.is_empty() {
+            self.leader_requests = 0;
+        }
         match source {
+            Some(leader) if !majority.is_empty() && !majority.contains(&leader) && self.leader_requests < MAX_LEADER_REQUESTS => {
+                self.next_attempt = ctx.now.time + RETRY_DELAY;
+                self.leader_requests += 1;
+                let target = *majority.iter().cycle().nth(self.leader_requests as usize).expect("the majority has a voter");
+                PeerMessage::LeaderWanted { target }.send(id, leader, ctx);
+            }
             Some(leader) => {
                 self.next_attempt = ctx.now.time + RETRY_DELAY;
                 PeerMessage::SnapshotWanted { after: group.applied_index() }.send(id, leader, ctx);
             }
             None if !group.is_leader() => {}
+            None if !majority.is_disjoint(&group.reachable_nodes(ctx)) => self.hand_over(group, &majority, RETRY_DELAY, ctx),
             None if group.has_diverged() || (group.is_stalled() && !may_ask) => self.hand_over(group, &others, BLIND_RETRY_DELAY, ctx),
             None => self.hand_over(group, &ahead, RETRY_DELAY, ctx),
         }

@@ -189,6 +189,8 @@ pub(super) enum ReplicaOutput {
     },
     /// The replica needs the room of these files, which have only removed records.
     ObsoleteFiles(Vec<FileId>),
+    /// The data differs from that of the other voters. It must be set aside before the next write.
+    Differs(LogEnd, Box<dyn FrozenCopy>),
     /// The replica has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
     EntriesForgotten,
     /// A newer version wrote the next entry or snapshot. The replica must stop until the node is upgraded.
@@ -207,7 +209,7 @@ pub(super) trait Replica: Send {
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String>;
-    /// Encodes the data for a backup. `None` without a copy of the data.
+    /// Encodes the data for a backup. `None` without a copy of the data, or if that differs from those of the other voters.
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
     /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
     fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError>;
@@ -224,6 +226,8 @@ pub(super) trait Replica: Send {
 
     /// Where the data may keep files. Call this before the first input.
     fn set_files(&mut self, files: Option<&Arc<dyn Files>>);
+    /// The data at this entry was set aside, because it differs. Call this before [`Replica::recover`].
+    fn set_differing_end(&mut self, end: LogEnd);
     /// Determines the rights of all requests from now on, and whether the leader refuses proposals that add data.
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool);
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>);

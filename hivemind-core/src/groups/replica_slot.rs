@@ -22,7 +22,9 @@ use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::GroupRequest;
 use crate::node_message::PeerMessage;
-use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{
+    DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
+};
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
@@ -49,6 +51,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     files: Option<Arc<dyn Files>>,
     disk_room: DiskRoom,
     repairs: Repairs,
+    /// See [`Replica::set_differing_end`].
+    differing_end: Option<LogEnd>,
     /// As of the last tick, like the next field.
     damage: Option<Damage>,
     copy_problem: Option<String>,
@@ -79,6 +83,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             files: None,
             disk_room: DiskRoom::default(),
             repairs: Repairs::default(),
+            differing_end: None,
             damage: None,
             copy_problem: None,
             due_command: None,
@@ -110,7 +115,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             true => Ok(Some((asker, None))),
             false => self.queries.ask_encoded((asker, query.credential.clone()), &query.body, &from),
         };
-        let is_damaged = || group.is_stalled() || state.region().is_some_and(|region| region.is_damaged());
+        let is_damaged = || group.is_stalled() || group.has_diverged() || state.region().is_some_and(|region| region.is_damaged());
         match (answer, asker) {
             (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => {
                 self.outputs.push_back(ReplicaOutput::Unanswered { request, query })
@@ -171,7 +176,17 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let of_transfer = |error| {
             format!("this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room")
         };
-        self.copy_problem = group.transfer_failure().map(of_transfer).or_else(of_repair);
+        let of_difference = group.agreeing_voters().map(|_| {
+            format!(
+                "the copy of the region {name} on this host differs from those of the other voters; the host fetches what differs by itself, \
+                 as soon as one of them leads. Check its disk and its memory"
+            )
+        });
+        self.copy_problem = group.transfer_failure().map(of_transfer).or(of_difference).or_else(of_repair);
+        // Their senders ask another voter.
+        if group.has_diverged() && group.is_stalled() {
+            self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
+        }
     }
 
     fn progress(&self) -> Option<CopyProgress> {
@@ -298,10 +313,14 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError> {
         self.group = Some(RaftGroup::recover((self.id, self.files.clone()), node, log, seed, ctx)?);
+        if let (Some(group), Some(end), Some(snapshot)) = (&mut self.group, self.differing_end, &log.snapshot) {
+            group.resume_distrust(end, snapshot);
+        }
         Ok(())
     }
 
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
+        self.differing_end = None;
         self.group = Some(RaftGroup::new_learner((self.id, self.files.clone()), node, seed, ctx));
     }
 
@@ -313,7 +332,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.repairs = Repairs::default();
         self.damage = None;
         self.copy_problem = None;
-        self.outputs.retain(|output| matches!(output, ReplicaOutput::Answer { .. } | ReplicaOutput::Unanswered { .. }));
+        self.outputs.retain(|output| {
+            matches!(output, ReplicaOutput::Answer { .. } | ReplicaOutput::Unanswered { .. } | ReplicaOutput::Differs(..))
+        });
         self.inquiries.clear();
         self.outputs.extend(self.unasked.drain(..).map(|(asker, _)| ReplicaOutput::Answer { asker, answer: None }));
         self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
@@ -344,6 +365,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {
+        if self.group.as_ref()?.has_diverged() {
+            return None;
+        }
         self.state().map(|state| Box::new(state.clone().encoder()) as Box<_>)
     }
 
@@ -387,10 +411,17 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.group.iter_mut().for_each(|group| group.use_files(files.cloned()));
     }
 
+    fn set_differing_end(&mut self, end: LogEnd) {
+        self.differing_end = Some(end);
+    }
+
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
         self.admission = Admission { rules: rules.clone(), is_disk_full };
         if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
             group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
+        }
+        if let Some(group) = self.group.as_mut().filter(|group| !group.has_digests) {
+            group.has_digests = rules.has_feature(feature::V0_1_3);
         }
     }
 
@@ -445,6 +476,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 true => group.process(ctx),
                 false => is_applied = group.process_log(ctx),
             }
+            if let Some(DifferingState { end, state, tail }) = group.take_differing_state() {
+                self.differing_end = Some(end);
+                self.outputs.push_back(ReplicaOutput::Differs(end, Box::new(Frozen { state, tail })));
+            }
             while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
                 match output {
                     GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
@@ -496,7 +531,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
             is_stalled: group.is_stalled(),
             repair_counts: group.repair_counts,
-            is_in_repair: self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
+            is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
             file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),

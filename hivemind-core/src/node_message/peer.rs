@@ -80,6 +80,10 @@ impl EncodedPeerMessage {
 mod tests {
     #[test]
     fn the_encoding_of_peer_messages_is_as_released() {
-        hivemind_types::testing::Format::new("peer-messages", 1_u8).with::<super::PeerMessage>("Message").assert_unchanged();
+        hivemind_types::testing::Format::new("peer-messages", 1_u8)
+            .with::<super::PeerMessage>("Message")
+            .with_added_variant("Asked::Digest", crate::wire::feature::V0_1_3)
+            .with_added_variant("Answered::Digest", crate::wire::feature::V0_1_3)
+            .assert_unchanged();
     }
 }

@@ -21,7 +21,7 @@ use super::{RaftGroup, StateMachine};
 use crate::context::Context;
 use crate::error::UnknownData;
 use crate::frame::STREAM_LIMIT;
-use crate::ids::ProposalId;
+use crate::ids::{NodeId, ProposalId};
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -51,12 +51,14 @@ pub(super) struct Backlog<S> {
     stalled_since: Option<Time>,
     /// The replica applies nothing, because the state that it has asked for must be later than its own.
     awaits_state: bool,
-    /// The replica has applied an entry without the early one that belongs before it. Its state is useless.
+    /// The replica has applied an entry without the early one that belongs before it, or [differs](super::difference) in more than records.
     pub(super) has_diverged: bool,
+    /// See [`RaftGroup::agreeing_voters`].
+    pub(super) majority: Option<BTreeSet<NodeId>>,
     /// A later state, with its index.
     pub(super) shortcut: Option<(u64, S)>,
     /// The index of the snapshot that the state has come from.
-    base: u64,
+    pub(super) base: u64,
 }
 
 impl<S> Backlog<S> {
@@ -68,6 +70,7 @@ impl<S> Backlog<S> {
             stalled_since: None,
             awaits_state: false,
             has_diverged: false,
+            majority: None,
             shortcut: None,
             base,
         }
@@ -148,8 +151,9 @@ impl<S: StateMachine> RaftGroup<S> {
         self.backlog.stalled_since
     }
 
+    /// Whether any part of the state is known to differ from those of the other voters.
     pub(crate) fn has_diverged(&self) -> bool {
-        self.backlog.has_diverged
+        self.backlog.has_diverged || self.backlog.majority.is_some()
     }
 
     /// See [`Backlog::awaits_state`].

@@ -19,6 +19,7 @@
 //! | waits for its first snapshot | no | no | no |
 //! | is a voter or learner | yes | yes | as a voter |
 //! | is stalled at unreadable data (`backlog`) | yes | no | as a voter |
+//! | differs from the majority (`difference`) | yes | until one may depend on that | as a voter |
 //! | was removed (`members`) | yes | yes | no |
 //! | has stopped at data of a newer version | no | no | no |
 //!
@@ -39,6 +40,7 @@ mod commit_notice;
 mod config;
 pub(crate) mod configuration;
 mod contacts;
+mod difference;
 mod file_transfer;
 mod flow_control;
 mod forwarders;
@@ -79,6 +81,7 @@ use raft::eraftpb::HardState;
 use backlog::Backlog;
 use commit_notice::CommitNotice;
 use contacts::Contacts;
+pub(crate) use difference::DifferingState;
 use forwarders::Forwarders;
 pub use hivemind_types::error::SnapshotError;
 use log_clock::LogClock;
@@ -139,6 +142,9 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     receiver: Option<StateReceiver<S>>,
     /// Whether the other voters know all [`PeerMessage`](crate::node_message::PeerMessage)s.
     pub(crate) has_peer_messages: bool,
+    /// Whether the other voters can take the digest of a snapshot.
+    pub(crate) has_digests: bool,
+    differing_state: Option<Box<DifferingState<S>>>,
     renewal: Renewal,
     pub(crate) repair_counts: RepairCounts,
     forwarders: Forwarders,
@@ -166,11 +172,16 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Processes all pending work and its consequences.
     pub(crate) fn process(&mut self, ctx: &mut Context<'_>) {
-        while !self.process_log(ctx) {
-            self.apply_committed(ctx);
-        }
+        self.process_entries(ctx);
         if self.unknown_data.is_none() {
             self.start_snapshot_if_due(ctx);
+        }
+    }
+
+    /// Like [`RaftGroup::process`], but it starts no snapshot.
+    fn process_entries(&mut self, ctx: &mut Context<'_>) {
+        while !self.process_log(ctx) {
+            self.apply_committed(ctx);
         }
     }
 

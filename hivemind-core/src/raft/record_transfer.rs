@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_records::internal::waits_for_disk;
 use hivemind_records::repair::{Answer, CatchUp, CatchUpStep, Question};
 
 use super::StateMachine;
@@ -14,6 +15,9 @@ use crate::time::Time;
 
 /// While its jobs run, the receiver says this often that it still needs the snapshot.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A receiver that has waited this long for its disk falls silent. The leader then offers its newest snapshot, which may need less room.
+const MAX_DISK_WAIT: Duration = Duration::from_secs(5);
 
 /// The offer with the own files, or unchanged as the error if these do not lead there.
 type CaughtUp<S> = Result<Box<Offer<S>>, Box<Offer<S>>>;
@@ -28,11 +32,21 @@ pub(super) struct RecordReceiver<S> {
     open: Option<(u64, Question)>,
     pub(super) timer: RequestTimer,
     sent_at: Time,
+    /// When it last did something other than waiting for its disk.
+    worked_at: Time,
 }
 
 impl<S: StateMachine> RecordReceiver<S> {
     pub(super) fn new(catch_up: CatchUp, offer: Box<Offer<S>>, now: Time) -> Self {
-        RecordReceiver { catch_up, index: offer.index(), offer: Some(offer), open: None, timer: RequestTimer::new(now), sent_at: now }
+        RecordReceiver {
+            catch_up,
+            index: offer.index(),
+            offer: Some(offer),
+            open: None,
+            timer: RequestTimer::new(now),
+            sent_at: now,
+            worked_at: now,
+        }
     }
 
     pub(super) fn is_active(&self) -> bool {
@@ -74,7 +88,11 @@ impl<S: StateMachine> RecordReceiver<S> {
         if must_ask {
             self.timer.on_request(now);
         }
-        if must_ask || now.since(self.sent_at) >= KEEPALIVE_INTERVAL {
+        if self.open.is_some() || !waits_for_disk(&self.catch_up) {
+            self.worked_at = now;
+        }
+        let keeps_snapshot = now.since(self.worked_at) < MAX_DISK_WAIT;
+        if must_ask || (keeps_snapshot && now.since(self.sent_at) >= KEEPALIVE_INTERVAL) {
             self.sent_at = now;
             let (number, question) = self.open.clone().filter(|_| must_ask).unzip();
             PeerMessage::SnapshotQuestion { snapshot: offer.digest, number: number.unwrap_or(0), question }.send(group, offer.from, ctx);

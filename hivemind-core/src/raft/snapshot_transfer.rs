@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_records::RegionState;
+use hivemind_records::internal::SnapshotSource;
 use hivemind_records::store::{FileError, FileReader};
 
 use crate::ids::{Digest256, NodeId};
@@ -40,7 +40,7 @@ pub(super) struct SnapshotSender {
     /// The files that the snapshot names.
     pub(super) files: Vec<FileReader>,
     /// The decoded data, after the receiver has asked for records.
-    pub(super) region: Option<Box<RegionState>>,
+    pub(super) source: Option<Box<SnapshotSource>>,
     /// Whether the receiver has asked for the snapshot. Then raft-rs does not know of the transfer.
     pub(super) is_wanted: bool,
     /// The Raft index of the snapshot.
@@ -59,7 +59,7 @@ impl SnapshotSender {
             data,
             digest,
             files: Vec::new(),
-            region: None,
+            source: None,
             is_wanted: false,
             index,
             requested_offset: 0,

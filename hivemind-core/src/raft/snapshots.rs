@@ -43,6 +43,13 @@ const FILE_REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 /// A region that has changed replaces its snapshot and its log after this time, so that removed records leave them.
 const ERASURE_INTERVAL: Duration = Duration::from_hours(1);
 
+/// A transfer that makes progress starts again if the region has shrunk by this fraction: a quarter.
+const OBSOLETE_FRACTION: u64 = 4;
+
+fn record_bytes(state: &impl StateMachine) -> u64 {
+    state.region().map_or(0, |region| region.bytes())
+}
+
 /// The reasons for a snapshot besides the length of the log.
 pub(super) struct Renewal {
     /// Whether the next snapshot is due at once.
@@ -52,11 +59,15 @@ pub(super) struct Renewal {
     /// When the last such snapshot began, and the position of its state.
     erased: (Time, Index),
     reviewed_at: Time,
+    /// The size of the records in the last snapshot, in bytes.
+    record_bytes: u64,
+    /// The same for the largest snapshot that a follower may still be fetching.
+    sent_bytes: u64,
 }
 
 impl Renewal {
     pub(super) fn new(now: Time) -> Self {
-        Renewal { is_due: false, erases_log: false, erased: (now, Index(0)), reviewed_at: now }
+        Renewal { is_due: false, erases_log: false, erased: (now, Index(0)), reviewed_at: now, record_bytes: 0, sent_bytes: 0 }
     }
 }
 
@@ -121,7 +132,7 @@ impl<S: StateMachine> RaftGroup<S> {
     /// chunks, one per tick.
     pub(super) fn start_snapshot_if_due(&mut self, ctx: &Context<'_>) {
         // A restart must not begin with a state that differs from those of the others.
-        if self.backlog.has_diverged {
+        if self.has_diverged() {
             return;
         }
         // A follower could not get a file that is damaged.
@@ -148,6 +159,7 @@ impl<S: StateMachine> RaftGroup<S> {
         // The same index is only encoded again for a follower, and is not stored.
         let erases_log = behind > 0 && std::mem::take(&mut self.renewal.erases_log);
         self.renewal.is_due &= behind == 0;
+        self.renewal.record_bytes = record_bytes(state);
         if erases_log {
             self.renewal.erased = (ctx.now.time, state.position());
         }
@@ -219,6 +231,7 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Takes the state of the snapshot with which the log begins.
     pub(super) fn set_state(&mut self, mut state: S) {
         self.raft.set_snapshot_files(self.handles_of(&state));
+        self.renewal.record_bytes = record_bytes(&state);
         if let Some((data, files)) = state.file_backed_mut().zip(self.files.as_ref()) {
             data.open(files);
         }
@@ -230,6 +243,26 @@ impl<S: StateMachine> RaftGroup<S> {
         self.raft.release_snapshot();
         self.renewal.is_due = true;
         self.renewal.erases_log = true;
+    }
+
+    /// No follower must wait for records that the region has deleted since the snapshot. What has arrived stays for the next offer.
+    fn renew_obsolete_transfers(&mut self) {
+        let Some((state, files)) = self.state.as_ref().zip(self.files.as_ref()) else { return };
+        let renewal = &mut self.renewal;
+        if !self.raft.is_sending_snapshot() {
+            renewal.sent_bytes = renewal.record_bytes;
+            return;
+        }
+        let bytes = record_bytes(state);
+        let min_deleted = files.sizes().memory_bytes;
+        // A follower without room waits for the next offer.
+        renewal.is_due |= renewal.record_bytes.saturating_sub(bytes) >= min_deleted;
+        renewal.sent_bytes = renewal.sent_bytes.max(renewal.record_bytes);
+        if renewal.sent_bytes.saturating_sub(bytes) >= min_deleted.max(renewal.sent_bytes / OBSOLETE_FRACTION) {
+            renewal.sent_bytes = bytes;
+            renewal.record_bytes = bytes;
+            self.raft.withdraw_snapshot();
+        }
     }
 
     /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it frees much room, or if it is the first
@@ -287,6 +320,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.continue_snapshot(ctx);
         if S::HAS_LARGE_STATE {
             self.raft.end_abandoned_transfers(ctx.now.time);
+            self.renew_obsolete_transfers();
             self.release_log(ctx.now.time);
         }
         self.continue_transfer(ctx);

@@ -77,7 +77,8 @@ impl<S: StateMachine> RaftGroup<S> {
     ) -> Result<Self, RecoverError> {
         let recovered = recovery::check(node, log)?;
         let mut group = RaftGroup::start(setup, node, recovered.log, recovered.state, seed, ctx);
-        group.process(ctx);
+        // The owner may know that the state differs. Then it must not get a later snapshot.
+        group.process_entries(ctx);
         if let Some(data) = group.unknown_data {
             return Err(RecoverError::Unknown(data));
         }
@@ -120,6 +121,8 @@ impl<S: StateMachine> RaftGroup<S> {
             files: None,
             receiver: None,
             has_peer_messages: false,
+            has_digests: false,
+            differing_state: None,
             repair_counts: RepairCounts::default(),
             renewal: Renewal::new(ctx.now.time),
             forwarders: Forwarders::default(),

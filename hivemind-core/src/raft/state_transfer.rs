@@ -1,13 +1,15 @@
 //! Brings a follower to the state of the leader's snapshot.
 //!
 //! The snapshot of a large region only names files. A new learner [fetches these](super::file_transfer). A voter with a state of its own
-//! [fetches the records that it lacks](super::record_transfer).
+//! [fetches the records that it lacks, or that differ](super::record_transfer). If that state has records which the leader never had, it
+//! is [set aside](super::difference).
 //!
 //! A snapshot *arrives* in chunks, is an *offer* while its files or records are fetched, and is then *installed*. raft-rs sees it only at the
 //! last step. So the follower never acknowledges a state whose records are not on its disk.
 
 use std::sync::Arc;
 
+use hivemind_records::internal::{Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof};
 use hivemind_records::repair::{Answer, CatchUp, Plan, Question};
 use hivemind_records::store::{FileBacked as _, FileError, FileId, Files};
 
@@ -23,18 +25,44 @@ use crate::message::{GroupMessage, SnapshotChunk, SnapshotChunkRequest};
 use crate::node_message::PeerMessage;
 use crate::time::Time;
 
+/// Where a state has come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Origin {
+    leader: NodeId,
+    term: u64,
+    index: u64,
+}
+
 pub(super) struct StateReceiver<S> {
     files: FileReceiver<Box<Offer<S>>>,
     records: Option<Box<RecordReceiver<S>>>,
     /// The own state does not lead to that of the leader.
     has_mismatch: bool,
+    /// The own state has records that the leader never had.
+    has_other_records: bool,
+    /// The last state that was proven to be the leader's. Under load, the log may have moved on during that proof, and would do so again.
+    proven: Option<Origin>,
     /// The index of the last offer.
     index: u64,
 }
 
 impl<S> StateReceiver<S> {
     pub(super) fn new(files: Arc<dyn Files>) -> Self {
-        StateReceiver { files: FileReceiver::new(files), records: None, has_mismatch: false, index: 0 }
+        StateReceiver {
+            files: FileReceiver::new(files),
+            records: None,
+            has_mismatch: false,
+            has_other_records: false,
+            proven: None,
+            index: 0,
+        }
+    }
+
+    /// The own state differs after all.
+    pub(super) fn forget_proof(&mut self) {
+        if self.proven.take().is_some() {
+            self.records = None;
+        }
     }
 
     /// The answer to the last request may still be on its way.
@@ -72,31 +100,45 @@ impl<S: StateMachine> RaftGroup<S> {
         if offer.index() <= self.raft.applied_index() {
             return self.raft.step_snapshot(*offer);
         }
+        let proof = self.proof_for(&offer);
+        let has_diverged = self.has_diverged();
         let Some((receiver, files)) = self.receiver.as_mut().zip(self.files.as_ref()) else {
             let version = hivemind_records::SNAPSHOT_VERSION;
             return if needed.is_empty() { self.install(*offer) } else { self.stop(UnknownData::Snapshot { version }) };
         };
         receiver.files.pause();
         receiver.index = offer.index();
-        let regions = self.state.as_ref().and_then(S::region).zip(offer.state.region()).filter(|_| !self.backlog.has_diverged);
+        let regions = self.state.as_ref().and_then(S::region).zip(offer.state.region());
         let can_catch_up = self.has_peer_messages && !receiver.has_mismatch;
         match regions.map(|(own, newer)| (Plan::new(own, newer, can_catch_up), own, newer)) {
             Some((Plan::Records, own, newer)) => {
-                let catch_up = match receiver.records.take().filter(|former| former.index <= offer.index()) {
+                let mut catch_up = match receiver.records.take().filter(|former| former.index <= offer.index()) {
                     Some(mut former) => {
                         former.catch_up.aim_at(newer.clone());
                         former.catch_up
                     }
                     None => CatchUp::new(own, newer.clone(), files),
                 };
+                set_proof(&mut catch_up, proof);
                 receiver.records = Some(Box::new(RecordReceiver::new(catch_up, offer, ctx.now.time)));
             }
-            None | Some((Plan::Files, ..)) => {
+            // The leader offers a snapshot again. A state that differs cannot help with its repair, so it does not wait for that.
+            Some((Plan::Wait, ..)) if !has_diverged && !receiver.has_other_records => {}
+            _ => {
                 receiver.records = None;
                 receiver.files.begin(offer.from, offer, needed, ctx.now.time);
             }
-            // The leader offers a snapshot again.
-            Some(_) => {}
+        }
+    }
+
+    fn proof_for(&self, offer: &Offer<S>) -> Proof {
+        let own = Origin { leader: offer.from, term: offer.term(), index: self.raft.applied_index() };
+        if self.receiver.as_ref().is_some_and(|receiver| receiver.proven == Some(own)) {
+            Proof::Earlier
+        } else if self.has_digests {
+            Proof::Digests
+        } else {
+            Proof::Records
         }
     }
 
@@ -105,9 +147,11 @@ impl<S: StateMachine> RaftGroup<S> {
         let Some(receiver) = &mut self.receiver else { return };
         // What has arrived stays until the state has reached the snapshot, in one way or another.
         if receiver.index > 0 && receiver.index <= self.raft.applied_index() {
-            self.receiver = self.files.clone().map(StateReceiver::new);
+            let proven = receiver.proven;
+            self.receiver = self.files.clone().map(|files| StateReceiver { proven, ..StateReceiver::new(files) });
             return;
         }
+        receiver.has_other_records |= receiver.records.as_ref().is_some_and(|records| has_dropped_records(&records.catch_up));
         match receiver.records.as_mut().and_then(|records| records.poll(self.id, ctx)) {
             Some(Ok(offer)) => {
                 self.repair_counts.catch_ups += 1;
@@ -131,10 +175,28 @@ impl<S: StateMachine> RaftGroup<S> {
         if let Some((data, files)) = offer.state.file_backed_mut().zip(self.files.as_ref()) {
             data.open(files);
         }
-        if self.is_stalled() {
+        if self.would_lose_records(&offer) {
+            self.set_state_aside();
+        }
+        if let Some(receiver) = &mut self.receiver {
+            receiver.has_other_records = false;
+            receiver.proven = Some(Origin { leader: offer.from, term: offer.term(), index: offer.index() });
+        }
+        if self.is_stalled() || self.has_diverged() {
             self.backlog.shortcut = Some((offer.index(), offer.state.clone()));
         }
         self.raft.step_snapshot(offer);
+    }
+
+    /// Whether the own state may be the only copy of some writes.
+    fn would_lose_records(&self, offer: &Offer<S>) -> bool {
+        // Such a state is set aside already, or has only missed an early entry.
+        if self.has_diverged() {
+            return false;
+        }
+        let regions = self.state.as_ref().and_then(S::region).zip(offer.state.region());
+        self.receiver.as_ref().is_some_and(|receiver| receiver.has_other_records)
+            || regions.is_some_and(|(own, later)| has_other_history(own, later))
     }
 
     pub(crate) fn handle_snapshot_answer(&mut self, number: u64, answer: Answer, ctx: &mut Context<'_>) {
@@ -198,11 +260,13 @@ impl<S: StateMachine> RaftGroup<S> {
         };
         sender.on_request(ctx.now.time);
         let Some(question) = question else { return };
-        if sender.region.is_none() {
-            sender.region = S::decode(&sender.data).ok().and_then(|state| state.region().cloned().map(Box::new));
-            sender.region.iter_mut().for_each(|region| region.open(files));
+        if sender.source.is_none()
+            && let Some(mut region) = S::decode(&sender.data).ok().and_then(|state| state.region().cloned())
+        {
+            region.open(files);
+            sender.source = Some(Box::new(SnapshotSource::new(region)));
         }
-        match sender.region.as_mut().map(|region| region.answer_voter(&question)) {
+        match sender.source.as_mut().map(|source| source.answer(&question)) {
             Some(Ok(answer)) if !answer.is_uncertain() => PeerMessage::SnapshotAnswer { number, answer }.send(self.id, from, ctx),
             _ => self.abandon_transfer(from),
         }

@@ -141,6 +141,7 @@ impl FileJobs {
     pub(crate) fn tend_unfinished(&mut self, streams: &mut StreamMap, now: Time) {
         self.finish_flush(streams, now);
         self.finish_merge(streams, now);
+        self.tend_verification(streams, now);
         self.tend_damage(streams, now);
         self.start_flush(streams, now);
         self.start_index_merge(streams, now);

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::file_jobs::FileJobs;
 use crate::model::{Revision, RevisionSet, StreamName};
+use crate::state::digest::ContentDigest;
 use crate::state::streams::Streams;
 use crate::storage::{ReadError, Sizes};
 use crate::stream::{EndPage, RecordPage, RemovalPage};
@@ -26,6 +27,8 @@ pub(crate) enum Asked {
         content: Content,
         max_bytes: u64,
     },
+    /// The digest of a snapshot. It needs the feature of version 0.1.3.
+    Digest,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +53,8 @@ pub(crate) enum Answered {
     Ends(EndPage),
     /// The sender does not have the stream.
     Nothing,
+    /// `None`: the sender is still reading.
+    Digest(Option<ContentDigest>),
 }
 
 impl Answer {
@@ -72,6 +77,8 @@ impl Answer {
 pub(crate) fn answer_voter(streams: &Streams, jobs: Option<&mut FileJobs>, question: &Question) -> Result<Answer, ReadError> {
     let (stream, content, max_bytes) = match &question.0 {
         Asked::Page { stream, content, max_bytes } => (stream, content, *max_bytes),
+        // Only a snapshot keeps still for long enough.
+        Asked::Digest => return Ok(Answer::NOTHING),
         Asked::Condition { is_damage_new } => {
             if *is_damage_new && let Some(jobs) = jobs {
                 jobs.verifier.check_all();

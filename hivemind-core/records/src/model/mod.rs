@@ -6,6 +6,7 @@ mod delivery;
 mod lease;
 mod limits;
 mod names;
+mod range_sums;
 mod record;
 mod revision_set;
 mod run;
@@ -23,6 +24,7 @@ pub use names::{
     DEFAULT_TABLE, EVENTS, PROTECTED, REGISTRY, RUNS_STREAM, SESSIONS_TABLE, StreamName, StreamNameError, Subject, SubjectError,
     SubjectFilter,
 };
+pub(crate) use range_sums::{RangeSums, hash_of, hash_of_all};
 pub(crate) use record::record_size;
 pub use record::{NewRecord, ReadStart, Record, Revision};
 pub use revision_set::RevisionSet;

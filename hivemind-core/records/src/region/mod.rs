@@ -3,7 +3,7 @@
 pub(crate) mod file_backed;
 #[cfg(any(test, feature = "testing"))]
 pub mod fuzzing;
-#[cfg(feature = "testing")]
+#[cfg(any(test, feature = "testing"))]
 mod inspection;
 pub mod query_queue;
 pub(crate) mod released;

@@ -152,9 +152,10 @@ impl RegionState {
     /// Mends a clone that continues without the other voters, and takes the records that it misses as lost. It waits for the disk. Returns
     /// whether something has changed.
     pub fn mend_alone(&mut self) -> bool {
-        let Some(jobs) = &mut self.jobs else { return false };
+        let was_distrusted = self.data.streams.uncounted_mut().trust_all();
+        let Some(jobs) = &mut self.jobs else { return was_distrusted };
         let rules = self.data.streams.rules();
-        jobs.mend_alone(self.data.streams.uncounted_mut(), rules)
+        jobs.mend_alone(self.data.streams.uncounted_mut(), rules) || was_distrusted
     }
 
     pub(super) fn room(&self, max_bytes: u64) -> Room<'_> {

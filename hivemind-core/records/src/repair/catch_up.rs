@@ -1,26 +1,32 @@
 //! Brings this voter to the state of the leader's snapshot. The voter keeps its own files.
 //!
-//! Each stream goes through the [stages](Stage): it removes the records that the snapshot lacks, and adds the new ones as a write would. All
-//! that is not in the maps comes with the manifest.
+//! It makes three passes over the streams, each with its [stages](Stage). All that is not in the maps comes with the manifest.
+//!
+//! 1. It removes the records that the snapshot lacks. That frees room before any stream needs it.
+//! 2. It adds the new records, as a write would.
+//! 3. It [proves](Proof) that it has the content of the snapshot, and corrects what differs.
 //!
 //! This is safe because it works on a clone, so the replica keeps its state until the new one is whole. A page changes that clone entirely
-//! or not at all. If the maps of a stream end with other counts than those of the snapshot, the result is [`CatchUpStep::Mismatch`].
+//! or not at all. If the clone still differs after its correction, the result is [`CatchUpStep::Mismatch`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hivemind_types::caught_panic::catch_panic;
 use hivemind_types::time::Time;
 
+use super::digest_exchange::{DigestExchange, ExchangeStep};
 use super::pages::{FIRST_PAGE_BYTES, MEMORY_FACTOR, has_flush_backlog, wanted_records};
 use crate::file_jobs::{FileJobs, Obstacle, Outcome, start_job};
 use crate::handlers::voters::{Answer, Answered, Asked, Content, MAX_PAGE_BYTES, Question};
 use crate::model::{Revision, RevisionSet, StreamName};
 use crate::region::file_backed::FileBacked as _;
 use crate::region::state::RegionState;
+use crate::state::digest::{Agreement, ContentDigest};
 use crate::storage::{AnyMap as _, FileError, FileId, Files, Part, ReadError};
-use crate::stream::Stream;
 use crate::stream::map::StreamMap;
 use crate::stream::record_map::revisions_of;
+use crate::stream::{Correction, RecordPage, Stream};
 
 /// How a voter can get to the state of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,8 +55,8 @@ impl Plan {
             misses_newer |= missing.overlaps(last.next()..=Revision::MAX);
         }
         let is_useful = misses_older || !(own.file_ids().is_empty() || newer.file_ids().is_empty());
-        let is_earlier = own.data.streams.revisions.lead_to(&newer.data.streams.revisions);
-        if can_catch_up && is_useful && is_earlier && !misses_newer {
+        let is_related = own.data.streams.revisions.has_recoveries_of(&newer.data.streams.revisions);
+        if can_catch_up && is_useful && is_related && !misses_newer {
             Plan::Records
         } else if misses_older {
             Plan::Wait
@@ -73,7 +79,33 @@ pub enum CatchUpStep {
     Mismatch,
 }
 
-/// How far the current stream is. The stages follow each other in this order.
+/// How a [`CatchUp`] makes sure that the records which it keeps are those of the snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Proof {
+    /// It compares digests, and fetches the ranges that differ. The leader needs a [`SnapshotSource`](crate::internal::SnapshotSource).
+    Digests,
+    /// It fetches them all, and compares each. Released versions can answer that.
+    Records,
+    /// The own state is the unchanged result of a catch-up with the same leader.
+    Earlier,
+}
+
+/// A new [`CatchUp`] has [`Proof::Records`].
+pub fn set_proof(catch_up: &mut CatchUp, proof: Proof) {
+    catch_up.proof = proof;
+}
+
+/// Whether the former state has records that the leader never had. It may be their only copy.
+pub fn has_dropped_records(catch_up: &CatchUp) -> bool {
+    catch_up.has_dropped_records
+}
+
+/// Whether a [`CatchUp`] that waits can do nothing until the disk works and has room.
+pub fn waits_for_disk(catch_up: &CatchUp) -> bool {
+    catch_up.job.is_none() && !catch_up.digests.is_running() && catch_up.failure().is_some()
+}
+
+/// How far a stream is. The stages follow each other in this order.
 #[derive(Clone, Copy)]
 enum Stage {
     /// Asks which records from `first` on are removed.
@@ -93,7 +125,9 @@ enum Stage {
     Lifetimes {
         after: Revision,
     },
-    /// Compares the counts with those of the snapshot.
+    /// Fetches the unconfirmed records, and takes those that differ.
+    Correct,
+    /// Waits until the stream has its indexes, and no damage.
     Complete,
 }
 
@@ -104,7 +138,10 @@ struct ChangedStream {
     is_indexed: bool,
 }
 
-const FIRST_STAGE: Stage = Stage::ListRemovals { first: Revision(0) };
+/// The files that may have records after a revision.
+fn files_after(stream: &Stream, revision: Revision) -> impl Iterator<Item = &Part> {
+    stream.records.map.parts().iter().filter(move |part| *revisions_of(part).end() > revision)
+}
 
 /// A state on its way to that of a snapshot.
 pub struct CatchUp {
@@ -112,9 +149,17 @@ pub struct CatchUp {
     own: StreamMap,
     jobs: FileJobs,
     newer: RegionState,
-    /// The streams that are not complete, the current one last.
-    streams: Vec<StreamName>,
-    stage: Stage,
+    /// The work that is left, the current one last.
+    tasks: Vec<(StreamName, Stage)>,
+    proof: Proof,
+    digests: DigestExchange,
+    /// The revisions whose records may differ from those of the snapshot.
+    unconfirmed: BTreeMap<StreamName, RevisionSet>,
+    /// Whether the corrections for this snapshot have begun.
+    is_corrected: bool,
+    has_dropped_records: bool,
+    /// The own indexes contradict each other so that they take no new record.
+    is_broken: bool,
     /// The revisions without a record in the current stream of the snapshot, as far as they are listed.
     absent: RevisionSet,
     /// The job that changes the current stream.
@@ -137,8 +182,13 @@ impl CatchUp {
             own: StreamMap::clone(&own.data.streams),
             jobs: FileJobs::new(files),
             newer: RegionState::new(),
-            streams: Vec::new(),
-            stage: FIRST_STAGE,
+            tasks: Vec::new(),
+            proof: Proof::Records,
+            digests: DigestExchange::default(),
+            unconfirmed: own.data.streams.iter().map(|(name, own)| (name.clone(), RevisionSet::of(Revision(1)..=own.last))).collect(),
+            is_corrected: false,
+            has_dropped_records: false,
+            is_broken: false,
             absent: RevisionSet::default(),
             job: None,
             unindexed: BTreeSet::new(),
@@ -157,7 +207,7 @@ impl CatchUp {
         let mut former = std::mem::take(&mut self.own);
         self.expected_bytes = self.fetched_bytes + newer.data.streams.memory();
         for (name, target) in newer.data.streams.iter() {
-            let kept = former.remove(name).filter(|own| own.config.is_table == target.config.is_table && own.last <= target.last);
+            let kept = former.remove(name).filter(|own| own.config.is_table == target.config.is_table);
             let mut stream = kept.unwrap_or_else(|| Stream::new(target.config, Revision(0), true));
             // A log that gives up the newest record of a subject indexes the one before it.
             if stream.gaps != target.gaps {
@@ -166,8 +216,7 @@ impl CatchUp {
                 self.unindexed.insert(name.clone());
             }
             stream.begin_catch_up(target);
-            let new_files = target.records.map.parts().iter().filter(|part| *revisions_of(part).end() > stream.last);
-            self.expected_bytes += new_files.map(Part::bytes).sum::<u64>();
+            self.expected_bytes += files_after(target, stream.last).map(Part::bytes).sum::<u64>();
             self.own.insert(name.clone(), stream);
         }
         let deleted = former.values().flat_map(|stream| stream.records.map.parts());
@@ -175,12 +224,19 @@ impl CatchUp {
         self.jobs = FileJobs::new(&self.jobs.files);
         self.jobs.allow_repairs(newer.data.streams.rules());
         debug_assert!(self.own.keys().eq(newer.data.streams.keys()), "the clone has the streams of the snapshot");
-        self.streams = newer.data.streams.names();
         self.newer = newer;
-        self.stage = FIRST_STAGE;
-        self.absent = RevisionSet::default();
+        self.tasks.clear();
+        self.plan_pass(|stream| Stage::LastEnds { after: stream.last });
+        self.plan_pass(|_| Stage::ListRemovals { first: Revision(0) });
+        self.digests = DigestExchange::default();
+        self.is_corrected = false;
         self.job = None;
         self.page_bytes = FIRST_PAGE_BYTES;
+    }
+
+    /// Puts a task for each stream before all others.
+    fn plan_pass(&mut self, first_stage: impl Fn(&Stream) -> Stage) {
+        self.tasks.extend(self.own.iter().map(|(name, stream)| (name.clone(), first_stage(stream))));
     }
 
     /// The size of the records that have arrived, and about that of all. In bytes.
@@ -206,22 +262,87 @@ impl CatchUp {
 
     /// Call this at each tick unless a question is open, and after each answer.
     pub fn poll(&mut self, now: Time) -> CatchUpStep {
+        if self.is_broken {
+            return CatchUpStep::Mismatch;
+        }
         if !self.finish_job() {
             return CatchUpStep::Wait;
         }
         self.jobs.tend_unfinished(&mut self.own, now);
-        while let Some(name) = self.streams.last().cloned() {
-            if let Some(step) = self.advance(&name) {
+        loop {
+            let step = match self.tasks.last().cloned() {
+                Some((name, stage)) => self.advance(&name, stage),
+                None => self.prove(),
+            };
+            if let Some(step) = step {
                 return step;
             }
         }
+    }
+
+    /// The next step after all tasks. `None`: there is more to do at once.
+    fn prove(&mut self) -> Option<CatchUpStep> {
         if !self.jobs.is_idle() {
-            return CatchUpStep::Wait;
+            return Some(CatchUpStep::Wait);
         }
-        let mut done = self.newer.clone();
+        match self.proof {
+            Proof::Records if !self.is_corrected => self.begin_corrections(),
+            Proof::Records | Proof::Earlier => Some(self.finish()),
+            Proof::Digests => {
+                if !self.digests.is_running() {
+                    let own = RegionState { jobs: Some(Box::new(self.jobs.clone())), ..self.assemble() };
+                    self.digests.begin(&own);
+                }
+                match self.digests.poll() {
+                    ExchangeStep::Wait => Some(CatchUpStep::Wait),
+                    ExchangeStep::Ask(question) => Some(CatchUpStep::Ask(question)),
+                    ExchangeStep::Finished { own, of_leader } => self.judge(&own, &of_leader),
+                }
+            }
+        }
+    }
+
+    fn judge(&mut self, own: &ContentDigest, of_leader: &ContentDigest) -> Option<CatchUpStep> {
+        if own.is_usable() && !own.is_complete() {
+            // The digest has met damage. Another one follows the repair.
+            self.plan_pass(|_| Stage::Complete);
+            return Some(CatchUpStep::Wait);
+        }
+        match own.compare(of_leader) {
+            Agreement::Equal => Some(self.finish()),
+            Agreement::Unknown => {
+                self.proof = Proof::Records;
+                None
+            }
+            Agreement::Different(_) if self.is_corrected => Some(CatchUpStep::Mismatch),
+            Agreement::Different(difference) => {
+                self.unindexed.extend(difference.streams.keys().cloned());
+                self.unconfirmed = difference.streams;
+                self.begin_corrections()
+            }
+        }
+    }
+
+    fn begin_corrections(&mut self) -> Option<CatchUpStep> {
+        self.is_corrected = true;
+        self.plan_pass(|_| Stage::Correct);
+        None
+    }
+
+    /// The state of the snapshot with the own maps.
+    fn assemble(&self) -> RegionState {
+        let mut region = self.newer.clone();
         for (name, own) in self.own.iter() {
-            debug_assert_eq!(own.counts(), done.data.streams[name].counts(), "a complete stream keeps its counts");
-            done.data.streams.uncounted_mut()[name].take_maps(own.clone());
+            region.data.streams.uncounted_mut()[name].take_maps(own.clone());
+        }
+        region
+    }
+
+    fn finish(&self) -> CatchUpStep {
+        let done = self.assemble();
+        // A manifest whose counts do not fit would not load again.
+        if !done.data.streams.iter().all(|(name, stream)| stream.has_counts_of(&self.newer.data.streams[name])) {
+            return CatchUpStep::Mismatch;
         }
         done.data.streams.debug_assert_invariants();
         CatchUpStep::Done(Box::new(done))
@@ -232,19 +353,19 @@ impl CatchUp {
         let Some(outcome) = self.job.take_if(|outcome| outcome.get().is_some()) else { return self.job.is_none() };
         debug_assert!(self.jobs.is_idle(), "no file job works on a stream that is going to be replaced");
         let Ok(ChangedStream { stream: changed, is_indexed }) = outcome.wait() else { return true };
-        let name = self.streams.last().expect("a job belongs to the current stream");
-        let stream = &mut self.own[name];
+        let (name, stage) = self.tasks.last().cloned().expect("a job belongs to the current task");
+        let stream = &mut self.own[&name];
         let former = std::mem::replace(stream, changed.clone());
-        if let Stage::Remove { .. } = self.stage {
+        if let Stage::Remove { .. } = stage {
             let is_gone = |part: &&Part| !changed.records.map.parts().iter().any(|kept| kept.is_same(part));
             self.obsolete.extend(former.records.map.parts().iter().filter(is_gone).map(Part::id));
-            self.stage = Stage::LastEnds { after: stream.last };
+            self.tasks.pop();
         } else {
-            self.unindexed.remove(name);
+            self.unindexed.remove(&name);
         }
         if !is_indexed {
             stream.drop_indexes();
-            self.unindexed.insert(name.clone());
+            self.unindexed.insert(name);
         }
         true
     }
@@ -266,55 +387,57 @@ impl CatchUp {
     }
 
     /// The next step for the current stream. `None`: it has only moved to the next stage.
-    fn advance(&mut self, name: &StreamName) -> Option<CatchUpStep> {
+    fn advance(&mut self, name: &StreamName, stage: Stage) -> Option<CatchUpStep> {
         debug_assert!(self.job.is_none(), "a stream rests while its job runs");
         self.is_refilling = false;
         if self.own[name].has_suspect_records() {
             return Some(CatchUpStep::Wait);
         }
         // The removals come before any repair, because the leader cannot send a record that it has removed.
-        let is_removing = matches!(self.stage, Stage::ListRemovals { .. } | Stage::Remove { .. });
-        if !is_removing && let Some(step) = self.prepare_for_writes(name) {
+        let is_removing = matches!(stage, Stage::ListRemovals { .. } | Stage::Remove { .. });
+        if !is_removing && let Some(step) = self.prepare_for_writes(name, stage) {
             return Some(step);
         }
 
         let stream = &self.own[name];
         let target = &self.newer.data.streams[name];
-        match self.stage {
-            Stage::ListRemovals { .. } if stream.records.len() == 0 => self.enter(Stage::NewRecords),
+        match stage {
+            Stage::ListRemovals { .. } if stream.records.len() == 0 => self.finish_task(),
             Stage::ListRemovals { first } => {
                 Some(self.ask(name, Content::Removals { first, last: stream.last, count: stream.records.len() }))
             }
 
-            Stage::Remove { kept } if kept == stream.records.len() => self.enter(Stage::LastEnds { after: stream.last }),
+            Stage::Remove { kept } if kept == stream.records.len() => self.finish_task(),
             Stage::Remove { kept } => {
                 let absent = self.absent.clone();
                 Some(self.start_job(name, move |stream, _| stream.remove_absent(&absent, kept)))
             }
 
-            Stage::LastEnds { after } if after >= target.last || !target.config.is_table => self.enter(Stage::NewRecords),
+            Stage::LastEnds { after } if after >= target.last || !target.config.is_table || stream.records.len() == 0 => {
+                self.enter(Stage::NewRecords)
+            }
             Stage::LastEnds { after } => Some(self.ask(name, Content::LastEnds { after, last: stream.last })),
 
             Stage::NewRecords if stream.last >= target.last => self.enter(Stage::Lifetimes { after: Revision(0) }),
-            Stage::NewRecords if self.lacks_room() => Some(CatchUpStep::Wait),
+            Stage::NewRecords if self.lacks_room() && files_after(target, stream.last).next().is_some() => Some(CatchUpStep::Wait),
             Stage::NewRecords => Some(self.ask(name, Content::Records(RevisionSet::of(stream.last.next()..=target.last)))),
 
             Stage::Lifetimes { .. } if !target.has_lifetimes() => self.enter(Stage::Complete),
             Stage::Lifetimes { after } => Some(self.ask(name, Content::Lifetimes { after })),
 
-            Stage::Complete if !stream.has_counts_of(target) => Some(CatchUpStep::Mismatch),
+            Stage::Correct if self.left_to_confirm(name).is_empty() => self.enter(Stage::Complete),
+            Stage::Correct => Some(self.ask(name, wanted_records(&self.left_to_confirm(name)))),
+
             Stage::Complete => {
                 debug_assert!(stream.last >= target.last, "a complete stream has all new records");
                 debug_assert!(!self.unindexed.contains(name), "a complete stream has its indexes");
-                self.streams.pop();
-                self.absent = RevisionSet::default();
-                self.enter(FIRST_STAGE)
+                self.finish_task()
             }
         }
     }
 
     /// A write needs memory, the older records and the indexes. Returns the step that provides the first of these that the stream lacks.
-    fn prepare_for_writes(&mut self, name: &StreamName) -> Option<CatchUpStep> {
+    fn prepare_for_writes(&mut self, name: &StreamName, stage: Stage) -> Option<CatchUpStep> {
         if has_flush_backlog(&self.own, Some(&self.jobs)) {
             return Some(CatchUpStep::Wait);
         }
@@ -323,6 +446,10 @@ impl CatchUp {
         if !missing.is_empty() {
             self.is_refilling = true;
             return Some(self.ask(name, wanted_records(&missing)));
+        }
+        // A correction does not use the indexes, and may outdate them again.
+        if matches!(stage, Stage::Correct) {
+            return None;
         }
         if self.unindexed.contains(name) {
             return Some(self.start_job(name, |stream, files| stream.reindex(files).map(|()| true)));
@@ -339,41 +466,82 @@ impl CatchUp {
     }
 
     fn enter(&mut self, stage: Stage) -> Option<CatchUpStep> {
-        self.stage = stage;
+        self.tasks.last_mut().expect("a task is running").1 = stage;
         None
+    }
+
+    fn finish_task(&mut self) -> Option<CatchUpStep> {
+        self.tasks.pop();
+        None
+    }
+
+    /// The unconfirmed revisions of a stream, without the lost ones.
+    fn left_to_confirm(&self, name: &StreamName) -> RevisionSet {
+        let lost = &self.newer.data.streams[name].records.lost;
+        self.unconfirmed.get(name).map(|revisions| revisions.without(lost)).unwrap_or_default()
+    }
+
+    /// The revisions of which a page has all records. Another history may have used some that the snapshot has not reached.
+    fn covered_by(&self, page: &RecordPage) -> RevisionSet {
+        let mut covered = page.covered.clone();
+        covered.insert(self.newer.revision().next()..=Revision::MAX);
+        covered
+    }
+
+    fn correct(&mut self, name: &StreamName, stream: &mut Stream, page: RecordPage) -> Result<(), ReadError> {
+        let wanted = self.left_to_confirm(name);
+        let compared = wanted.intersection(&self.covered_by(&page));
+        let Correction { has_changed, has_dropped } = stream.correct(&compared, page, &self.newer.data.streams[name])?;
+        self.unconfirmed.insert(name.clone(), wanted.without(&compared));
+        self.has_dropped_records |= has_dropped;
+        if has_changed {
+            self.unindexed.insert(name.clone());
+        }
+        Ok(())
     }
 
     /// Takes the answer to the last question.
     pub fn take(&mut self, answer: Answer) {
-        let Some(name) = self.streams.last() else { return };
+        let Some((name, stage)) = self.tasks.last().cloned() else { return self.digests.take(answer) };
         self.fetched_bytes += answer.record_bytes();
         self.page_bytes = (2 * self.page_bytes).min(MAX_PAGE_BYTES);
-        let mut stream = self.own[name].clone();
-        let next = match (answer.0, self.stage) {
+        let mut stream = self.own[&name].clone();
+        let next = match (answer.0, stage) {
             (Answered::Records(page), stage) if self.is_refilling => {
-                let absent = page.covered.without(&page.records.iter().map(|(record, _)| record.revision).collect());
+                let absent = self.covered_by(&page).without(&page.records.iter().map(|(record, _)| record.revision).collect());
                 stream.refill(page.records);
                 stream.records.missing.rule_out(&absent);
                 Ok(stage)
             }
-            (Answered::Removals(page), Stage::ListRemovals { .. }) => {
+            (Answered::Removals(page), Stage::ListRemovals { first }) => {
+                if first == Revision(0) {
+                    self.absent = RevisionSet::default();
+                }
                 self.absent.add(&page.absent);
                 Ok(page.next.map_or(Stage::Remove { kept: page.kept }, |first| Stage::ListRemovals { first }))
             }
             (Answered::Ends(page), Stage::LastEnds { .. }) => {
                 stream.take_last_ends(&page).map(|()| page.next.map_or(Stage::NewRecords, |after| Stage::LastEnds { after }))
             }
-            (Answered::Records(page), Stage::NewRecords) => stream.take_new_records(page).map(|()| Stage::NewRecords),
+            (Answered::Records(page), Stage::NewRecords) => {
+                // A copy that differs may break any invariant, and must still get the files of the leader.
+                let Ok(taken) = catch_panic(|| stream.take_new_records(page)) else {
+                    self.is_broken = true;
+                    return;
+                };
+                taken.map(|()| Stage::NewRecords)
+            }
             (Answered::Ends(page), Stage::Lifetimes { .. }) => {
                 stream.take_lifetimes(&page).map(|()| page.next.map_or(Stage::Complete, |after| Stage::Lifetimes { after }))
             }
+            (Answered::Records(page), Stage::Correct) => self.correct(&name, &mut stream, page).map(|()| Stage::Correct),
             // The answer does not fit the question, which the next poll repeats.
             _ => return,
         };
         // After an error, the page is asked for again when the damaged file is mended.
         if let Ok(stage) = next {
-            self.stage = stage;
-            self.own.insert(name.clone(), stream);
+            self.enter(stage);
+            self.own.insert(name, stream);
         }
     }
 }

@@ -289,7 +289,9 @@ impl Repair {
 
     /// Whether this replica must skip to the state of the leader. The others may have removed the very record that it needs.
     pub fn needs_state_of(&self, leader: NodeId, region: &RegionState, situation: Situation) -> bool {
-        self.voters_ahead(region, situation).any(|voter| voter == leader) && (self.is_exhausted || is_beyond_repair(region))
+        // A later entry may delete what this node cannot store.
+        let is_full = region.jobs.as_ref().is_some_and(|jobs| jobs.check_memory().is_err());
+        self.voters_ahead(region, situation).any(|voter| voter == leader) && (self.is_exhausted || is_full || is_beyond_repair(region))
     }
 
     /// The command that the leader must propose, because records are on no voter, or are back.

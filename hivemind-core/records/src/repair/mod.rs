@@ -4,12 +4,15 @@
 //! records by their revisions:
 //!
 //! - [`Repair`] fetches the records of a damaged file from any voter. If none has them, they are a [`Loss`].
-//! - [`CatchUp`] turns the own state into that of the leader's snapshot, and fetches only what is new.
+//! - [`CatchUp`] turns the own state into that of the leader's snapshot, and stores only what is new or differs.
 //!
 //! Neither sends anything itself. Their owner passes each [`Question`] to [`RegionState::answer_voter`](crate::RegionState::answer_voter) on another node, and returns the
 //! [`Answer`].
 
-mod catch_up;
+pub(crate) mod catch_up;
+pub(crate) mod digest_exchange;
+pub(crate) mod digester;
+pub(crate) mod distrust;
 mod missing_records;
 mod pages;
 mod round;

@@ -1,6 +1,7 @@
 //! The replicated state of a region, with one type for each subject.
 
 pub(crate) mod data;
+pub(crate) mod digest;
 pub(crate) mod host_queues;
 pub(crate) mod protected_logs;
 pub(crate) mod receipts;

@@ -7,6 +7,7 @@ use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::recent::Recent;
+use crate::model::{hash_of, hash_of_all};
 use crate::request::retry::{RequestKey, RequestStep, digest};
 
 /// Nothing stays longer than this: ten minutes.
@@ -90,6 +91,14 @@ impl Receipts {
     pub(crate) fn add(&mut self, step: &RequestStep, receipt: Receipt, now: Timestamp) {
         self.steps.insert(step.digest(), self.time(now), receipt);
         self.sweep(now);
+    }
+
+    /// Leaves out the texts of refusals, because each release may word them in its own way.
+    pub(super) fn content_hash(&self) -> u64 {
+        let steps = self.steps.iter().map(|(key, time, Receipt { result, refused_attempt })| {
+            (key, time, refused_attempt, refused_attempt.is_none().then_some(result))
+        });
+        hash_of(&(hash_of_all(steps), hash_of_all(self.contents.iter()), self.paused_ms))
     }
 
     pub(crate) fn is_full(&self) -> bool {

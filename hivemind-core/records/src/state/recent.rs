@@ -32,6 +32,11 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
         Some(value)
     }
 
+    /// Each key with its time and its value, the oldest first.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(u128, u64, V)> {
+        self.entries.iter()
+    }
+
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
     }

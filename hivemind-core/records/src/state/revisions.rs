@@ -36,9 +36,8 @@ impl Revisions {
         self.skipped.iter().any(|&(kept, continued)| Recovery { kept, continued }.has_skipped(revision))
     }
 
-    /// Whether commands can lead from here to `later` without a recovery.
-    pub(crate) fn lead_to(&self, later: &Revisions) -> bool {
-        self.skipped == later.skipped && self.last <= later.last
+    pub(crate) fn has_recoveries_of(&self, other: &Revisions) -> bool {
+        self.skipped == other.skipped
     }
 
     /// Continues after a recovery: this many generations higher, and at least at `floor`.

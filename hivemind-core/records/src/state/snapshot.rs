@@ -121,7 +121,10 @@ pub(crate) fn encode_part(region: &RegionData, progress: &mut Progress, budget: 
         encode_head(region, version, bytes);
         (0, Revision(0))
     });
-    for stream in region.streams.values().skip(number as usize) {
+    // A copy that differs is set aside with all its records.
+    let mut streams = StreamMap::clone(&region.streams);
+    streams.trust_all();
+    for stream in streams.values().skip(number as usize) {
         for record in stream.records.after(last) {
             let record = record?;
             if bytes.len() >= end {

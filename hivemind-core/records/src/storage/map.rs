@@ -276,23 +276,29 @@ impl<K: Key, V: Value> Map<K, V> {
 
     /// The entries from a key on. The caller must stop at the first error.
     pub(crate) fn up_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
-        self.scan(start, false, V::clone, value_at)
+        self.scan(start, false, ReadMode::Cached, V::clone, value_at)
+    }
+
+    /// Like [`Map::up_from`], but it reads the disk, and leaves the cache alone.
+    pub(crate) fn once_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
+        self.scan(start, false, ReadMode::Once, V::clone, value_at)
     }
 
     /// Like [`Map::up_from`], with falling keys.
     pub(crate) fn down_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
-        self.scan(start, true, V::clone, value_at)
+        self.scan(start, true, ReadMode::Cached, V::clone, value_at)
     }
 
     /// Like [`Map::up_from`], but it decodes no value.
     pub(crate) fn keys_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<K, FileError>> + use<'_, K, V> {
-        self.scan(start, false, |_| (), |_| Ok(())).map(|entry| Ok(entry?.0))
+        self.scan(start, false, ReadMode::Cached, |_| (), |_| Ok(())).map(|entry| Ok(entry?.0))
     }
 
     fn scan<'a, T>(
         &'a self,
         start: Bound<K>,
         is_down: bool,
+        mode: ReadMode,
         from_memory: fn(&V) -> T,
         from_file: fn(&Position<'_>) -> Result<T, FileError>,
     ) -> impl Iterator<Item = Result<(K, T), FileError>> + use<'a, K, V, T> {
@@ -308,6 +314,7 @@ impl<K: Key, V: Value> Map<K, V> {
             boundary.extend((matches!(start, Included(_)) == is_down).then_some(0));
             Scan::new(&self.parts, Some(boundary), is_down)
         });
+        let in_files = in_files.map(|scan| scan.with_mode(mode));
         let read = move |position: &Position<'_>| Ok((key_at(position)?, from_file(position)?));
         let in_files =
             in_files.map(|mut scan| std::iter::from_fn(move || scan.next().and_then(|next| next.map(read).transpose()).transpose()));

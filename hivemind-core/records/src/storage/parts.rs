@@ -235,6 +235,10 @@ impl<'a> Scan<'a> {
         Scan { waiting, reached: Vec::new(), current: None, boundary, is_down, mode: ReadMode::Cached }
     }
 
+    pub(super) fn with_mode(self, mode: ReadMode) -> Self {
+        Scan { mode, ..self }
+    }
+
     /// Reads all entries upwards, for a job.
     pub(super) fn once(parts: &'a [Part]) -> Self {
         Scan { mode: ReadMode::Once, ..Scan::new(parts, None, false) }

@@ -63,6 +63,11 @@ impl LargeBody {
     pub(crate) fn read(&self) -> Result<Bytes, FileError> {
         self.file.read(self.place, ReadMode::Cached)
     }
+
+    /// Like [`LargeBody::read`], without the cache.
+    pub(crate) fn read_once(&self) -> Result<Bytes, FileError> {
+        self.file.read(self.place, ReadMode::Once)
+    }
 }
 
 struct Top {

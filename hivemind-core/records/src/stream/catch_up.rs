@@ -7,9 +7,11 @@ use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Stream;
+use super::digest::hash_of_record;
 use super::history::{History, Replaced};
 use super::lifetimes::Lifetimes;
 use super::refill::RecordPage;
+use super::stored::StoredRecord;
 use crate::model::{Revision, RevisionSet};
 use crate::request::error::unless_lost;
 use crate::storage::{Map, ReadError};
@@ -36,6 +38,20 @@ pub(crate) struct EndPage {
     pub(crate) next: Option<Revision>,
 }
 
+/// What the comparison with a page of records has changed.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Correction {
+    /// The indexes do not fit the records any more.
+    pub(crate) has_changed: bool,
+    /// A record is gone that the newer state never had.
+    pub(crate) has_dropped: bool,
+}
+
+fn content_of(stored: &StoredRecord) -> Result<u64, ReadError> {
+    let record = stored.clone().load_once()?;
+    Ok(hash_of_record(&record, stored.attributes))
+}
+
 fn max_items(max_bytes: u64) -> usize {
     (max_bytes / ITEM_BYTES).max(2) as usize
 }
@@ -46,7 +62,7 @@ impl Stream {
     pub(crate) fn removal_page(&self, first: Revision, last: Revision, count: u64, max_bytes: u64) -> Result<RemovalPage, ReadError> {
         let kept = self.records.map.sweep().count(&Revision(0), &last.next())? + self.records.missing.count;
         let mut page = RemovalPage { absent: RevisionSet::default(), kept, next: None };
-        // No older record is ever added, so the same number means the same records.
+        // With the same history, the same number means the same records. The other voter compares the content at its end.
         if kept == count {
             return Ok(page);
         }
@@ -105,6 +121,7 @@ impl Stream {
     /// Lifetimes change in place, so all come from the newer state.
     pub(crate) fn begin_catch_up(&mut self, newer: &Stream) {
         self.keys = None;
+        self.records.distrusted = RevisionSet::default();
         self.summed_after = newer.summed_after;
         self.records.lost = newer.records.missing.revisions.clone();
         self.lifetimes = Lifetimes::default();
@@ -151,6 +168,38 @@ impl Stream {
         Ok(page.ends.iter().try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
     }
 
+    /// Makes the records with some revisions equal to those of `newer`. The page has all of these. It writes only what differs.
+    pub(crate) fn correct(&mut self, revisions: &RevisionSet, page: RecordPage, newer: &Stream) -> Result<Correction, ReadError> {
+        let absent = revisions.without(&page.records.iter().map(|(record, _)| record.revision).collect());
+        let mut correction = Correction::default();
+        let count = self.records.map.len();
+        self.records.remove_present(&absent.without(&newer.removed_from_log()))?;
+        correction.has_dropped = self.records.map.len() < count;
+        self.records.remove_present(&absent)?;
+        correction.has_changed = self.records.map.len() < count;
+
+        for (record, attributes) in page.records.into_iter().filter(|(record, _)| revisions.contains(record.revision)) {
+            let own = self.records.map.get(&record.revision)?;
+            if own.as_ref().map(content_of).transpose()? == Some(hash_of_record(&record, attributes)) {
+                continue;
+            }
+            correction.has_changed = true;
+            correction.has_dropped |= own.is_some();
+            let ordinal = own.map_or_else(|| self.ordinal_of_missing(record.revision), |own| own.ordinal);
+            self.records.map.insert(record.revision, StoredRecord::new(ordinal, record, attributes))?;
+        }
+        Ok(correction)
+    }
+
+    /// Whether the last record of this stream is one that `newer` never had.
+    pub(crate) fn contradicts(&self, newer: &Stream) -> Result<bool, ReadError> {
+        let Some(own) = self.records.down_from(self.last).next().transpose()? else { return Ok(false) };
+        match newer.records.get(own.head.revision)? {
+            Some(other) => Ok(content_of(&own)? != content_of(&other)?),
+            None => Ok(!newer.removed_from_log().contains(own.head.revision)),
+        }
+    }
+
     /// Whether both have the same number of entries in each map, and this one misses at most as many records.
     pub(crate) fn has_counts_of(&self, other: &Stream) -> bool {
         self.counts() == other.counts() && self.records.missing.count <= other.records.missing.count
@@ -160,6 +209,10 @@ impl Stream {
     pub(crate) fn take_maps(&mut self, own: Stream) {
         self.records.map = own.records.map;
         self.records.missing = own.records.missing;
+        // The removals take each record that another history lacks for a missing one.
+        if self.records.missing.revisions.is_empty() {
+            self.records.missing.count = 0;
+        }
         self.newest = own.newest;
         self.history.in_order = own.history.in_order;
         self.history.by_subject = own.history.by_subject;

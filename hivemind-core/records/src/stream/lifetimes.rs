@@ -9,19 +9,19 @@ use crate::storage::{AnyMap, Body, FileError, Key, Map, Value};
 
 /// The end of a lifetime, without the pauses so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct End(u64);
+pub(super) struct End(u64);
 
 /// The lifetimes of the newest records. They are apart from the records, so that a renewal or an election rewrites none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lifetimes {
-    ends: Map<Revision, End>,
-    by_end: Map<(End, Revision), Revision>,
+    pub(super) ends: Map<Revision, End>,
+    pub(super) by_end: Map<(End, Revision), Revision>,
     /// The sum of the pauses, in milliseconds.
     pub(super) paused_ms: u64,
 }
 
 impl Lifetimes {
-    fn time(&self, end: End) -> Timestamp {
+    pub(super) fn time(&self, end: End) -> Timestamp {
         Timestamp(end.0.saturating_add(self.paused_ms))
     }
 

@@ -7,7 +7,7 @@ use hivemind_types::wire::grants::Right;
 use imbl::OrdMap;
 
 use super::Stream;
-use crate::model::{SESSIONS_TABLE, StreamName, StreamStatus};
+use crate::model::{RevisionSet, SESSIONS_TABLE, StreamName, StreamStatus};
 use crate::request::Refusal;
 use crate::request::access::{Access, AccessError};
 use crate::request::key_rights::{KeyRights, guard};
@@ -127,6 +127,16 @@ impl StreamMap {
     /// Whether this node knows of a damaged file, or misses records.
     pub(crate) fn is_damaged(&self) -> bool {
         self.values().any(Stream::is_damaged)
+    }
+
+    /// Lets reads use the [distrusted](super::record_map::Records::distrusted) records again. Returns whether there were any.
+    pub(crate) fn trust_all(&mut self) -> bool {
+        let mut names = self.names();
+        names.retain(|name| !self[name].records.distrusted.is_empty());
+        for name in &names {
+            self[name].records.distrusted = RevisionSet::default();
+        }
+        !names.is_empty()
     }
 
     pub(crate) fn has_unreadable_records(&self) -> bool {

@@ -101,7 +101,7 @@ impl Stream {
     }
 
     /// Whether one of the two maps of lifetimes can still read each end.
-    #[cfg(feature = "testing")]
+    #[cfg(any(test, feature = "testing"))]
     pub(crate) fn has_intact_lifetimes(&self) -> bool {
         let intact: BTreeSet<Revision> = self.lifetimes.readable().map(|(revision, _)| revision).collect();
         intact.len() as u64 == self.lifetimes.maps()[0].entries()

@@ -3,6 +3,7 @@
 mod catch_up;
 pub(crate) mod consumer;
 mod consumers;
+mod digest;
 pub(crate) mod history;
 mod keys;
 mod lifetimes;
@@ -40,7 +41,8 @@ use crate::request::queue::QueuedEvent;
 use crate::request::subject_limits::check_short;
 use crate::storage::{FileError, Map, ReadError};
 
-pub(crate) use catch_up::{EndPage, RemovalPage};
+pub(crate) use catch_up::{Correction, EndPage, RemovalPage};
+pub(crate) use digest::{StreamDigest, StreamScan};
 pub(crate) use keys::KeyState;
 pub(crate) use manifest::{LocalState, StreamManifest};
 pub(crate) use mending::{Mending, MendingError};

@@ -46,6 +46,8 @@ pub(crate) struct Records {
     pub(crate) missing: Missing,
     /// The revisions that the leader has found on no voter. This is replicated, and also hides a record that has returned.
     pub(crate) lost: RevisionSet,
+    /// The revisions in which this copy differs from the majority. Their records stay, but reads treat them as missing.
+    pub(crate) distrusted: RevisionSet,
 }
 
 impl std::fmt::Debug for Records {
@@ -59,11 +61,15 @@ impl Records {
         self.map.len() + self.missing.count
     }
 
+    fn unreadable(&self) -> impl Iterator<Item = &RevisionSet> {
+        [&self.lost, &self.missing.revisions, &self.distrusted].into_iter()
+    }
+
     pub(crate) fn check(&self, revision: Revision) -> Result<(), ReadError> {
         if let Some(range) = self.lost.range_from(revision).filter(|range| range.contains(&revision)) {
             return Err(ReadError::Lost { first: *range.start(), last: *range.end() });
         }
-        if self.missing.revisions.contains(revision) { Err(ReadError::Missing) } else { Ok(()) }
+        if self.missing.revisions.contains(revision) || self.distrusted.contains(revision) { Err(ReadError::Missing) } else { Ok(()) }
     }
 
     pub(crate) fn get(&self, revision: Revision) -> Result<Option<StoredRecord>, ReadError> {
@@ -73,14 +79,14 @@ impl Records {
 
     /// The records after a revision, in order. The caller must stop at the first error.
     pub(crate) fn after(&self, revision: Revision) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
-        let end = [&self.lost, &self.missing.revisions].into_iter().filter_map(|set| set.first_from(revision.next())).min();
+        let end = self.unreadable().filter_map(|set| set.first_from(revision.next())).min();
         let records = self.map.up_from(Excluded(revision)).map(|entry| Ok(entry?.1));
         self.until(records, end, |found, end| found >= end)
     }
 
     /// Like [`Records::after`], for the records up to a revision, the newest first.
     pub(crate) fn down_from(&self, revision: Revision) -> impl Iterator<Item = Result<StoredRecord, ReadError>> {
-        let end = [&self.lost, &self.missing.revisions].into_iter().filter_map(|set| set.last_through(revision)).max();
+        let end = self.unreadable().filter_map(|set| set.last_through(revision)).max();
         let records = self.map.down_from(Included(revision)).map(|entry| Ok(entry?.1));
         self.until(records, end, |found, end| found <= end)
     }

@@ -45,6 +45,15 @@ impl StoredRecord {
         }
         Ok(record)
     }
+
+    /// The whole record as it is stored. It reads the disk, and leaves the cache alone.
+    pub(crate) fn load_once(self) -> Result<Arc<Record>, FileError> {
+        let mut record = self.head.into_arc();
+        if let Some(body) = self.body.as_deref() {
+            Arc::make_mut(&mut record).body = body.read_once()?;
+        }
+        Ok(record)
+    }
 }
 
 impl Value for StoredRecord {

@@ -2,6 +2,7 @@
 
 mod batches;
 mod consumers;
+mod digests;
 mod files;
 mod history;
 mod long_keys;
@@ -195,6 +196,7 @@ impl TestRegion {
         assert!(region.encode_part(&mut progress, usize::MAX, &mut again));
         assert!(bytes == again, "a decoded region is the same");
         assert_eq!((region.bytes(), consumer_bytes(&region)), (self.region.bytes(), consumer_bytes(&self.region)));
+        assert_eq!(internal::ContentDigest::of(&region), internal::ContentDigest::of(&self.region));
         self.region = region;
     }
 }

@@ -9,6 +9,7 @@ use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Time;
 
 use super::*;
+use crate::internal::{ContentDigest, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof};
 use crate::repair::{Answer, CatchUp, CatchUpStep, Plan, Question, Repair, Situation};
 use crate::storage::{FileId, FileReader, Part};
 
@@ -57,12 +58,14 @@ impl TestRegion {
 
     /// Runs a catch-up for at most this many questions. Returns whether it is done.
     fn catch_up(&mut self, catch_up: &mut CatchUp, leader: &mut TestRegion, mut questions: u64) -> bool {
+        let mut source = SnapshotSource::new(leader.region.clone());
         for _ in 0..10_000 {
             match catch_up.poll(self.time()) {
                 CatchUpStep::Ask(_) if questions == 0 => return false,
                 CatchUpStep::Ask(question) => {
                     questions -= 1;
-                    catch_up.take(leader.region.answer_voter(&question).unwrap());
+                    catch_up.take(source.answer(&question).unwrap());
+                    leader.files.run_job(0);
                 }
                 CatchUpStep::Wait => {
                     self.now += 50;
@@ -89,7 +92,7 @@ impl TestRegion {
     }
 }
 
-fn voters<const N: usize>() -> [TestRegion; N] {
+pub(super) fn voters<const N: usize>() -> [TestRegion; N] {
     std::array::from_fn(|_| {
         let mut test = TestRegion::with_files();
         test.create_log("log", StreamConfig { max_records: Some(40), ..StreamConfig::log(None) });
@@ -101,7 +104,7 @@ fn voters<const N: usize>() -> [TestRegion; N] {
 }
 
 /// Applies the same commands on all voters. Their jobs run at different times, so their files differ.
-fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng) {
+pub(super) fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng) {
     let start = voters.iter().map(|voter| voter.now).max().unwrap();
     for now in (start..).step_by(10).take(commands as usize) {
         let key = format!("k{}", rng.below(40));
@@ -133,6 +136,7 @@ fn assert_same(one: &mut TestRegion, other: &mut TestRegion, rng: &mut Rng) {
     assert_eq!(one.region.damage("global"), None);
     assert!(one.verify());
     one.restart();
+    assert_eq!(ContentDigest::of(&one.region), ContentDigest::of(&other.region));
     assert!(one.encoded() == other.encoded());
     work(&mut [one, other], 80, rng);
     assert!(one.encoded() == other.encoded());
@@ -224,14 +228,17 @@ fn a_voter_catches_up_although_it_is_damaged_and_interrupted() {
         let [mut behind, mut leader] = voters();
         work(&mut [&mut behind, &mut leader], 150, &mut rng);
         work(&mut [&mut leader], 8 * seed as u32, &mut rng);
+        assert!(!has_other_history(&behind.region, &leader.region));
         let files = rng.sample(&behind.files_of(0..6), seed as usize % 4 * 3);
         damage(&mut behind, &files, &mut rng);
         let mut catch_up = behind.begin_catch_up(&leader);
+        set_proof(&mut catch_up, if seed % 3 == 0 { Proof::Records } else { Proof::Digests });
         if !behind.catch_up(&mut catch_up, &mut leader, rng.below(12)) {
             work(&mut [&mut leader], 30, &mut rng);
             catch_up.aim_at(leader.offer());
             assert!(behind.catch_up(&mut catch_up, &mut leader, u64::MAX));
         }
+        assert!(!has_dropped_records(&catch_up));
         behind.repair_from(&mut [(&mut leader, 1)]);
         assert_same(&mut behind, &mut leader, &mut rng);
     }
@@ -246,6 +253,7 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
     }
     leader.append("log", 40..140);
     let mut catch_up = behind.begin_catch_up(&leader);
+    set_proof(&mut catch_up, Proof::Digests);
     behind.files.set_capacity(Some(behind.files.bytes() - 1));
     assert!(!behind.catch_up(&mut catch_up, &mut leader, 1));
     let obsolete = catch_up.take_obsolete_files();
@@ -255,6 +263,50 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
     assert!(behind.catch_up(&mut catch_up, &mut leader, u64::MAX));
     assert_eq!(catch_up.progress().0, leader.region.data.streams[&name("log")].bytes());
     assert_same(&mut behind, &mut leader, &mut Rng::new(1));
+}
+
+#[test]
+fn catching_up_replaces_another_history_with_and_without_digests() {
+    for seed in seeds(SEEDS) {
+        for proof in [Proof::Digests, Proof::Records] {
+            let mut rng = Rng::new(seed);
+            let [mut other, mut leader] = voters();
+            work(&mut [&mut other, &mut leader], 60, &mut rng);
+            // Either history may be the longer one.
+            work(&mut [&mut other], 30, &mut rng);
+            work(&mut [&mut leader], rng.below(60) as u32, &mut rng);
+            assert!(has_other_history(&other.region, &leader.region));
+            let files = rng.sample(&other.files_of(0..6), seed as usize % 2);
+            damage(&mut other, &files, &mut rng);
+            let mut catch_up = other.begin_catch_up(&leader);
+            set_proof(&mut catch_up, proof);
+            assert!(other.catch_up(&mut catch_up, &mut leader, u64::MAX));
+            assert!(has_dropped_records(&catch_up));
+            other.repair_from(&mut [(&mut leader, 1)]);
+            assert_same(&mut other, &mut leader, &mut rng);
+        }
+    }
+}
+
+#[test]
+fn catching_up_fetches_only_the_range_of_a_wrong_record_and_nothing_for_a_wrong_index() {
+    for is_in_record in [true, false] {
+        let [mut wrong, mut leader] = voters();
+        wrong.append("kv", 0..40);
+        leader.append("kv", 0..40);
+        if is_in_record {
+            assert!(wrong.region.falsify_record(&name("kv"), Revision(7)));
+        } else {
+            wrong.region.data.streams.uncounted_mut()[&name("kv")].drop_indexes();
+        }
+        let mut catch_up = wrong.begin_catch_up(&leader);
+        set_proof(&mut catch_up, Proof::Digests);
+        assert!(wrong.catch_up(&mut catch_up, &mut leader, u64::MAX));
+        let size = leader.region.data.streams[&name("kv")].records.get(Revision(7)).unwrap().unwrap().size();
+        assert_eq!(catch_up.progress().0, if is_in_record { size } else { 0 });
+        assert_eq!(has_dropped_records(&catch_up), is_in_record);
+        assert_same(&mut wrong, &mut leader, &mut Rng::new(1));
+    }
 }
 
 /// Mostly the right answer, and otherwise one to an earlier question.

@@ -181,6 +181,9 @@ impl Machine {
             views: Default::default(),
             dropped_frames: 0,
         };
+        if let Some(identity) = &machine.identity {
+            machine.groups.set_differing_ends(machine.copies.differing_ends(identity.epoch.generation));
+        }
         machine.write_start(bootstrap, &cache)?;
         machine.await_sources();
         publish_requests::remove_undeclared(&machine.profile.roles, &mut machine.configs, &mut context!(machine));

@@ -135,6 +135,10 @@ impl Machine {
                     .and_then(|log| self.peers.destination(self.node(), from, log.cluster_state(), &self.membership)?.key);
                 self.out.reports.extend(peer.map(|peer| Report::Dropped { peer, reason: DropReason::Invalid(rule) }));
             }
+            GroupsOutput::Differs { group, end, data } => {
+                let control = self.control_copy();
+                self.with_copies(|copies, host| copies.set_differing_copy_aside(group, end, &*data, control, &host.view()));
+            }
             GroupsOutput::ObsoleteFiles { group, files } => self.copies.discard_files(group, &files),
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
             GroupsOutput::Outcome { request: DISPATCHER_REQUEST, outcome } => {

@@ -35,6 +35,11 @@ impl<S: StateMachine> Offer<S> {
         snapshot_index_of(&self.message)
     }
 
+    /// The term of its sender.
+    pub(in crate::raft) fn term(&self) -> u64 {
+        self.message.term
+    }
+
     /// Call this after the state has got the files of this node.
     pub(in crate::raft) fn encode_again(&mut self) {
         self.message.mut_snapshot().data = encode_snapshot(self.state.clone(), self.index()).data.into();
@@ -152,6 +157,15 @@ impl<S: StateMachine> RaftNode<S> {
     /// See [`RaftLog::release_snapshot`](crate::raft::raft_log::RaftLog::release_snapshot).
     pub(in crate::raft) fn release_snapshot(&mut self) {
         self.raft.mut_store().release_snapshot();
+    }
+
+    /// Ends all transfers. Their receivers get nothing until a snapshot is encoded again.
+    pub(in crate::raft) fn withdraw_snapshot(&mut self) {
+        self.release_snapshot();
+        for node in self.outgoing_snapshots.keys().copied().collect::<Vec<_>>() {
+            self.report_unreachable(node);
+        }
+        self.outgoing_snapshots.clear();
     }
 
     /// The write that removes all entries from the disk that the snapshot covers. The storage then erases their bytes.

@@ -1,0 +1,59 @@
+//! Keeps a copy that differs from those of the other voters, while its replica runs on.
+//!
+//! Such a copy may have acknowledged writes that its group has lost. So it stays when the group confirms a read.
+
+use std::collections::BTreeMap;
+
+use super::set_aside::{CopyLabel, NO_HISTORY};
+use super::{ControlCopy, HostView, Output, RegionCopies};
+use crate::groups::{FrozenCopy, LogEnd};
+use crate::ids::GroupId;
+use crate::regions::GLOBAL;
+
+/// A fault that returns after each repair must not fill the disk. Beyond this number for one group, a copy replaces the one before it.
+const MAX_COPIES: usize = 8;
+
+impl RegionCopies {
+    pub(crate) fn set_differing_copy_aside(
+        &mut self,
+        group: GroupId,
+        end: LogEnd,
+        data: &dyn FrozenCopy,
+        control: Option<ControlCopy>,
+        host: &HostView<'_>,
+    ) {
+        let Some(identity) = host.identity else { return };
+        let label = CopyLabel {
+            region: self.set_aside.label_of(group),
+            group,
+            history: (identity.epoch.generation, NO_HISTORY),
+            end,
+            revision: data.revision(host.keys),
+            control: if group == GLOBAL { control.map(ControlCopy::encode) } else { None },
+        };
+        let write = self.set_aside.store(label, data);
+        self.outputs.push_back(Output::Persist(write));
+
+        let mut earlier: Vec<&CopyLabel> = self.differing_labels().filter(|label| label.group == group && label.end != end).collect();
+        earlier.sort_by_key(|label| (label.history, label.end.term, label.end.index));
+        let surplus: Vec<CopyLabel> = earlier.into_iter().skip(MAX_COPIES - 1).cloned().collect();
+        self.delete_copies(|copy| surplus.contains(&copy.label));
+    }
+
+    /// The last entry at which the data of each group has differed.
+    pub(crate) fn differing_ends(&self, generation: u16) -> BTreeMap<GroupId, LogEnd> {
+        let mut ends = BTreeMap::new();
+        // Each generation has a new log of `global`.
+        for label in self.differing_labels().filter(|label| label.group != GLOBAL || label.history.0 == generation) {
+            let end = ends.entry(label.group).or_insert(label.end);
+            if label.end.is_newer_than(end) {
+                *end = label.end;
+            }
+        }
+        ends
+    }
+
+    fn differing_labels(&self) -> impl Iterator<Item = &CopyLabel> {
+        self.set_aside.copies.iter().map(|copy| &copy.label).filter(|label| label.differs())
+    }
+}
