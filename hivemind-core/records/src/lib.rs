@@ -43,13 +43,15 @@ pub use request::released::command::{RegionCommand, RegionResult};
 pub use request::released::error::RegionError;
 pub use request::released::query::{RegionAnswer, RegionQuery};
 pub use request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
+pub use state::file_identities::VERSION as SNAPSHOT_VERSION;
 pub use state::run_table::RunTable;
-pub use state::snapshot::{VERSION as SNAPSHOT_VERSION, files_of_snapshot};
+pub use state::snapshot::files_of_snapshot;
 
 #[doc(hidden)]
 pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
+    pub use crate::region::checksums::{allow_bound_files, assume_intact_files, keys_with_wrong_values};
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
     pub use crate::repair::digest_exchange::SnapshotSource;

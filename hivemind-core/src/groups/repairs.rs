@@ -6,15 +6,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_records::access::AccessRules;
+use hivemind_records::internal::{allow_bound_files, assume_intact_files};
 use hivemind_records::repair::{Answer, Question, Repair, Situation};
 use imbl::OrdMap;
 
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
+use crate::injected_bug::InjectedBug;
 use crate::node_message::PeerMessage;
 use crate::raft::{RaftGroup, StateMachine};
 use crate::time::Time;
 use crate::wire::event::VotingStatus;
+use crate::wire::feature;
 
 /// The time between two requests for a snapshot, or two attempts to hand over.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -47,6 +51,16 @@ fn others<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
         .flatten()
         .filter(|node| *node != group.node())
         .collect()
+}
+
+/// Call this before each tick, in which the region may begin a file.
+pub(super) fn choose_checksums<S: StateMachine>(group: &mut RaftGroup<S>, rules: &AccessRules, ctx: &Context<'_>) {
+    let Some(region) = group.region_mut() else { return };
+    if ctx.settings.has_bug(InjectedBug::UnboundChecksums) {
+        assume_intact_files(region);
+    } else if rules.has_feature(feature::V0_1_3) {
+        allow_bound_files(region);
+    }
 }
 
 pub(super) fn answer<S: StateMachine>(group: &mut RaftGroup<S>, number: u64, question: &Question) -> Option<PeerMessage> {

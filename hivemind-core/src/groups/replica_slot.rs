@@ -436,6 +436,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 None => self.outputs.push_back(ReplicaOutput::Invalid(from, "a message between voters that does not decode")),
             },
             ReplicaInput::Tick { raft_members, spare, name } => {
+                repairs::choose_checksums(group, &self.admission.rules, ctx);
                 group.handle_tick_timer(ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
                 group.set_room_of_others(self.disk_room.least(ctx.now.time));

@@ -81,6 +81,8 @@ pub enum InjectedBug {
     UnboundedAppends,
     /// S12: files of records are deleted although the snapshot on disk still names them.
     FilesOfSnapshotRemoved,
+    /// S9: a block of records counts as intact if it has a right CRC, even if it is from another file or place.
+    UnboundChecksums,
     /// L6: a node sends the body of a request again after a fixed time, although its connection works.
     BodySentAgain,
     /// S15: an ephemeral host is forgotten as soon as its sessions end, whatever time its token names.

@@ -8,7 +8,7 @@ use hivemind_types::time::Time;
 use super::{FileJobs, Outcome, start_job};
 use crate::model::StreamName;
 use crate::request::Rules;
-use crate::storage::{FileError, ReadError};
+use crate::storage::{Evidence, FileError, ReadError};
 use crate::stream::map::StreamMap;
 use crate::stream::{Mending, MendingError, Stream};
 
@@ -43,6 +43,7 @@ struct Situation {
     misses_records: bool,
     has_lost_records: bool,
     may_miss_records: bool,
+    evidence: Evidence,
 }
 
 #[derive(Clone, Default)]
@@ -52,6 +53,10 @@ pub(crate) struct Mender {
     running: Option<(StreamName, Situation, Outcome<Mending, MendingError>)>,
     setbacks: BTreeMap<StreamName, Setback>,
     has_suspects: bool,
+    /// Whether all voters were asked in vain for what is missing.
+    is_last_resort: bool,
+    /// Whether the next steps may still take records from a file that is not confirmed.
+    pub(super) has_unexamined_files: bool,
 }
 
 impl Mender {
@@ -69,6 +74,7 @@ impl Mender {
             misses_records: stream.records.missing.count > 0,
             has_lost_records: !stream.records.lost.is_empty(),
             may_miss_records: self.may_miss_records,
+            evidence: if self.is_last_resort && stream.has_unconfirmed_damage() { Evidence::Plausible } else { Evidence::Confirmed },
         }
     }
 
@@ -109,13 +115,17 @@ impl FileJobs {
         if mender.is_running() {
             return;
         }
+        mender.is_last_resort = self.is_loss_confirmed;
         let mut setbacks = std::mem::take(&mut mender.setbacks);
         setbacks.retain(|name, setback| streams.get(name).is_some_and(|stream| mender.situation(stream) == setback.situation));
         mender.setbacks = setbacks;
+        mender.has_unexamined_files =
+            streams.iter().any(|(name, stream)| stream.has_unconfirmed_damage() && !mender.setbacks.contains_key(name));
         let is_due = |name: &StreamName| mender.setbacks.get(name).is_none_or(|setback| now.since(setback.at) >= setback.pause);
         let Some((name, stream)) = streams.iter().find(|(name, stream)| stream.is_damaged() && is_due(name)) else { return };
         let clone = stream.clone();
-        mender.running = Some((name.clone(), mender.situation(stream), start_job(&self.files, |files| clone.mend(files))));
+        let situation = mender.situation(stream);
+        mender.running = Some((name.clone(), situation, start_job(&self.files, move |files| clone.mend(situation.evidence, files))));
     }
 
     fn finish_mending(&mut self, streams: &mut StreamMap, now: Time) {
@@ -123,6 +133,10 @@ impl FileJobs {
         let Some((name, situation, outcome)) = mender.running.take_if(|(_, _, outcome)| outcome.get().is_some()) else { return };
         let Some(stream) = streams.get_mut(&name) else { return };
         let former = mender.setbacks.remove(&name);
+        if matches!(outcome.wait(), Ok(Mending::Records { .. })) {
+            // No voter was asked for these records yet.
+            self.is_loss_confirmed = false;
+        }
         match mender.apply(stream, outcome.wait()) {
             Ok(()) => self.is_outdated = true,
             Err(obstacle) => {
@@ -143,11 +157,13 @@ impl FileJobs {
         for name in streams.names() {
             let stream = &mut streams[&name];
             loop {
-                has_changed |= !stream.records.missing.revisions.is_subset(&stream.records.lost);
-                stream.records.lost.add(&stream.records.missing.revisions);
-                let step = stream.clone().mend(&*self.files);
+                let step = stream.clone().mend(Evidence::Plausible, &*self.files);
                 if self.mender.apply(stream, &step).is_err() {
-                    break;
+                    // The mark would also hide the records that return, so it comes last.
+                    if stream.records.missing.revisions.is_subset(&stream.records.lost) {
+                        break;
+                    }
+                    stream.records.lost.add(&stream.records.missing.revisions);
                 }
                 has_changed = true;
             }

@@ -1,6 +1,7 @@
-//! Chooses the files that are written again: to have fewer, to free room, or to erase removed records.
+//! Chooses the files that are written again: to have fewer, to free room, to erase removed records, or to get the latest layout.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use hivemind_types::time::Time;
 
@@ -9,10 +10,14 @@ use crate::model::StreamName;
 use crate::storage::{AnyMap, DISK_RESERVE, FileId, Merge, Part, most_wasteful};
 use crate::stream::map::{MapName, StreamMap};
 
+/// The minimum time between a merge and the conversion of a file. It leaves the disk to the writes.
+const CONVERSION_PAUSE: Duration = Duration::from_secs(1);
+
 #[derive(Clone, Default)]
 pub(super) struct Merges {
     running: Option<(Choice, Outcome<Merge>)>,
     pub(super) failure: Failure,
+    next_conversion: Time,
     /// The files whose removed records must leave the disk.
     pub(super) to_erase: BTreeSet<FileId>,
     /// The purges of each stream that are complete when these files are gone.
@@ -49,21 +54,30 @@ impl FileJobs {
             return;
         };
         let Choice { inputs, has_filters, .. } = choice.clone();
-        self.merges.running = Some((choice, start_job(&self.files, move |files| Merge::run(inputs, has_filters, files))));
+        let layout = self.layout;
+        self.merges.running = Some((choice, start_job(&self.files, move |files| Merge::run(inputs, has_filters, layout, files))));
     }
 
     pub(super) fn finish_merge(&mut self, streams: &mut StreamMap, now: Time) {
         let Some((choice, outcome)) = self.merges.running.take_if(|(_, outcome)| outcome.get().is_some()) else { return };
         if let (Ok(merge), Some(map)) = (outcome.wait(), streams.map_mut(&choice.map)) {
             map.finish_merge(merge);
+            // Without a new snapshot, an idle region would convert its last files again after each start.
+            let is_unconverted = |part: &Part| part.layout() < self.layout;
+            self.is_outdated |= choice.inputs.iter().any(is_unconverted) && !streams.parts().any(is_unconverted);
         }
+        self.merges.next_conversion = now + CONVERSION_PAUSE;
         // A file that cannot be read is mended, and has a problem of its own.
         let error = outcome.wait().as_ref().err().filter(|_| !choice.inputs.iter().any(Part::is_suspect));
         self.merges.failure = Failure(error.map(|error| (error.clone(), now)));
     }
 
     pub(super) fn start_merge(&mut self, streams: &StreamMap, now: Time) {
-        self.merge(now, |jobs| jobs.merge_for_searches(streams, |_| true).or_else(|| jobs.merge_for_removed(streams)));
+        self.merge(now, |jobs| {
+            jobs.merge_for_searches(streams, |_| true)
+                .or_else(|| jobs.merge_for_removed(streams))
+                .or_else(|| jobs.merge_for_layout(streams, now))
+        });
     }
 
     pub(super) fn start_index_merge(&mut self, streams: &StreamMap, now: Time) {
@@ -91,6 +105,18 @@ impl FileJobs {
             return None;
         };
         Some(Choice::new(map, std::slice::from_ref(part)))
+    }
+
+    fn merge_for_layout(&self, streams: &StreamMap, now: Time) -> Option<Choice> {
+        if now < self.merges.next_conversion {
+            return None;
+        }
+        // A conversion can wait, so it must not take the room of new records.
+        let fits = |part: &Part| self.files.room() / 4 > part.bytes() as i64;
+        streams.maps().find_map(|map| {
+            let part = map.1.parts().iter().find(|part| part.layout() < self.layout && !part.is_suspect() && fits(part))?;
+            Some(Choice::new(map, std::slice::from_ref(part)))
+        })
     }
 
     /// Has the files erased that may have purged values. After that, the snapshot and the log must follow.

@@ -11,7 +11,7 @@ use hivemind_types::caught_panic::catch_panic;
 use hivemind_types::time::Time;
 
 use crate::request::Rules;
-use crate::storage::{FileError, Files, Part};
+use crate::storage::{FileError, Files, Layout, Part};
 use crate::stream::Stream;
 use crate::stream::map::{MapName, StreamMap};
 
@@ -54,6 +54,9 @@ pub(crate) struct FileJobs {
     pub(crate) files: Arc<dyn Files>,
     /// The least room on the disks of the other voters, in bytes.
     pub(crate) room_of_others: i64,
+    /// That of new files.
+    pub(crate) layout: Layout,
+    confirmation: Option<Outcome<()>>,
     flush: Option<(Vec<MapName>, Outcome<Vec<Part>>)>,
     flush_failure: Failure,
     is_out_of_memory: bool,
@@ -79,6 +82,8 @@ impl FileJobs {
         FileJobs {
             files: Arc::clone(files),
             room_of_others: i64::MAX,
+            layout: Layout::Plain,
+            confirmation: None,
             flush: None,
             flush_failure: Failure::default(),
             is_out_of_memory: false,
@@ -116,7 +121,8 @@ impl FileJobs {
 
     /// Whether the missing records of a stream may return by themselves. A loss changes the results of commands, so it must wait for that.
     pub(crate) fn awaits_disk(&self, stream: &Stream) -> bool {
-        stream.records.missing.may_return() && !self.is_fault_lasting
+        let is_being_examined = self.mender.has_unexamined_files && stream.has_unconfirmed_damage();
+        is_being_examined || (stream.records.missing.may_return() && !self.is_fault_lasting)
     }
 
     /// Lets the jobs replace damaged files of records in a region with these rules.
@@ -134,11 +140,13 @@ impl FileJobs {
         self.tend_purges(streams);
         self.start_flush(streams, now);
         self.start_merge(streams, now);
+        self.tend_confirmation(streams);
         has_flushed
     }
 
     /// Like [`FileJobs::tend`], for a region that catches up. Its former files stay until the end, so it writes none of records again.
     pub(crate) fn tend_unfinished(&mut self, streams: &mut StreamMap, now: Time) {
+        self.layout = streams.values().map(Stream::layout).fold(self.layout, Layout::max);
         self.finish_flush(streams, now);
         self.finish_merge(streams, now);
         self.tend_verification(streams, now);
@@ -182,7 +190,7 @@ impl FileJobs {
             memory -= bytes;
             names.push(name);
         }
-        let flushes: Vec<_> = names.iter().filter_map(|name| Some(streams.map_mut(name)?.begin_flush())).collect();
+        let flushes: Vec<_> = names.iter().filter_map(|name| Some(streams.map_mut(name)?.begin_flush(self.layout))).collect();
         self.flush = Some((names, start_job(&self.files, |files| flushes.into_iter().map(|flush| flush(files)).collect())));
     }
 }

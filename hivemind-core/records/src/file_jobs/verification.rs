@@ -79,6 +79,16 @@ impl Verifier {
 }
 
 impl FileJobs {
+    /// Confirms the plain files after a start, so that few reads must wait for that.
+    pub(super) fn tend_confirmation(&mut self, streams: &StreamMap) {
+        if self.confirmation.as_ref().is_some_and(|outcome| outcome.get().is_none()) {
+            return;
+        }
+        // Each write needs the indexes, which follow the records. And the newest files have the most readers.
+        let next = streams.parts().filter(|part| part.awaits_confirmation()).last().cloned();
+        self.confirmation = next.map(|part| start_job(&self.files, move |_| part.confirm()));
+    }
+
     pub(super) fn tend_verification(&mut self, streams: &StreamMap, now: Time) {
         // A file that still has removed records at its turn is written again. This limits how long they stay on the disk.
         if let Some(id) = self.verifier.tend(&self.files, || streams.parts().filter_map(Part::handle).cloned().collect(), now)

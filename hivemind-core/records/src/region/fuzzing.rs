@@ -4,13 +4,14 @@ use std::sync::{Arc, LazyLock};
 
 use hivemind_types::time::{Time, Timestamp};
 
+use super::checksums::assume_intact_files;
 use super::file_backed::FileBacked as _;
 use super::replicated_data::ReplicatedData as _;
 use super::state::RegionState;
 use crate::model::{DEFAULT_TABLE, NewRecord, StreamName, Subject};
 use crate::request::{Operation, wire};
 use crate::state::snapshot;
-use crate::storage::{Files as _, MemoryFiles, Merge, Rescue};
+use crate::storage::{Evidence, Files as _, Layout, MemoryFiles, Merge, Rescue};
 
 /// The manifest and the files of a small table with a history and lifetimes.
 static SAMPLE: LazyLock<(Vec<u8>, MemoryFiles)> = LazyLock::new(|| {
@@ -77,12 +78,13 @@ pub fn check_changed_bytes(input: &[u8]) -> bool {
         file.append(&bytes).and_then(|()| file.finish(id)).expect("the disk has no limit");
     }
     region.open(&(Arc::new(files.clone()) as _));
+    assume_intact_files(&region);
     let mut again = Vec::new();
     assert!(!region.encode_manifest(&mut again) || RegionState::decode(&again).is_ok(), "an accepted manifest is encoded as a valid one");
     for map in region.data.streams.values().flat_map(|stream| stream.maps()) {
-        let _may_fail = Merge::run(map.parts().to_vec(), map.has_filters(), &files);
+        let _may_fail = Merge::run(map.parts().to_vec(), map.has_filters(), Layout::Bound, &files);
         for part in map.parts() {
-            let rescue = Rescue::run(part, map.has_filters(), &files).expect("the disk has no limit");
+            let rescue = Rescue::run(part, map.has_filters(), Evidence::Confirmed, &files, |_| ()).expect("the disk has no limit");
             assert_eq!(rescue.gaps.is_empty(), rescue.unreadable.len() == 0, "each unreadable entry is in a gap");
             let _may_fail = map.has_key(part.key_range().1);
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod data;
 pub(crate) mod digest;
+pub(crate) mod file_identities;
 pub(crate) mod host_queues;
 pub(crate) mod protected_logs;
 pub(crate) mod receipts;

@@ -19,6 +19,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::data::{Batches, LastAuthor, RegionData};
+use super::file_identities::{self, FileIdentities};
 use super::host_queues::HostQueues;
 use super::protected_logs::ProtectedLogs;
 use super::receipts::Receipts;
@@ -151,6 +152,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
         Rules::Sessions | Rules::Paced if region.queues.is_empty() => PACED_MANIFEST_VERSION,
         Rules::Sessions | Rules::Paced => VERSION,
     };
+    FileIdentities::encode(&region.streams, bytes);
     bytes.push(version);
     codec::encode_into(files, bytes);
     encode_head(region, version, bytes);
@@ -167,6 +169,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
 /// # Errors
 /// [`SnapshotError`] if the bytes are malformed, or of a newer version.
 pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    FileIdentities::take(&mut bytes)?;
     if is_manifest(take_version(&mut bytes)?) { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
 }
 
@@ -176,7 +179,9 @@ fn is_manifest(version: u8) -> bool {
 
 fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
     let found = bytes.split_off_first().copied();
-    found.filter(|version| (FIRST_VERSION..=VERSION).contains(version)).ok_or(SnapshotError::Version { found, expected: VERSION })
+    found
+        .filter(|version| (FIRST_VERSION..=VERSION).contains(version))
+        .ok_or(SnapshotError::Version { found, expected: file_identities::VERSION })
 }
 
 fn take<T: DeserializeOwned, const LIMIT: usize>(bytes: &mut &[u8]) -> Result<T, SnapshotError> {
@@ -238,6 +243,7 @@ fn head(region: &RegionData) -> Head {
 /// # Errors
 /// [`SnapshotError`] if the bytes are not a valid region.
 pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
+    let identities = FileIdentities::take(&mut rest)?;
     let version = take_version(&mut rest)?;
     let files: Vec<FileId> = if is_manifest(version) { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
     let (head, is_upgraded) = (take::<Head, MAX_HEAD_BYTES>(&mut rest)?, version > FIRST_VERSION);
@@ -281,6 +287,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
         }
         streams.insert(name.clone(), stream);
     }
+    identities.assign_to(&streams);
     if files != streams.kept_file_ids() || (is_manifest(version) && !rest.is_empty()) {
         return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
     }

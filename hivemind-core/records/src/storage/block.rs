@@ -7,7 +7,7 @@
 //! place:  offset in the file (u64)   length (u32)
 //! ```
 //!
-//! In a file, the CRC-32 of its bytes follows each place.
+//! In a file, a [trailer](super::binding) with a CRC-32 follows each place.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,7 @@ use super::files::{File, FileError};
 
 const HERE: u8 = 0;
 const ELSEWHERE: u8 = 1;
-const CHECKSUM_BYTES: usize = 4;
+pub(super) const CHECKSUM_BYTES: usize = 4;
 
 /// Where a block or a large body is in its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,9 +42,9 @@ impl Place {
         self.length as usize
     }
 
-    /// Reads the bytes, and verifies their checksum.
-    pub(super) fn read(self, file: &dyn File, mode: ReadMode) -> Result<Bytes, FileError> {
-        let length = self.length() + CHECKSUM_BYTES;
+    /// Reads the bytes with their trailer, and verifies the CRC-32 at its end.
+    pub(super) fn read(self, file: &dyn File, trailer_bytes: usize, mode: ReadMode) -> Result<Bytes, FileError> {
+        let length = self.length() + trailer_bytes;
         if self.offset.saturating_add(length as u64) > file.id().bytes {
             return Err(FileError::Damaged(file.id()));
         }
@@ -53,9 +53,7 @@ impl Place {
             ReadMode::Once => Some(file.read(self.offset, length)?).filter(|bytes| is_intact(bytes)),
             ReadMode::Correcting => corrected(file.read(self.offset, length)?.into()),
         };
-        let mut bytes = bytes.ok_or(FileError::Damaged(file.id()))?;
-        bytes.truncate(self.length());
-        Ok(bytes)
+        bytes.ok_or(FileError::Damaged(file.id()))
     }
 }
 
@@ -64,11 +62,11 @@ pub(super) enum ReadMode {
     Cached,
     /// For a job, which must not displace the blocks that searches need.
     Once,
-    /// Corrects one wrong byte. With more damage the result can be wrong, so this is only for blocks that point to other checked blocks.
+    /// Corrects one wrong byte. With more damage the result can be wrong, so another check must follow.
     Correcting,
 }
 
-fn is_intact(bytes: &[u8]) -> bool {
+pub(super) fn is_intact(bytes: &[u8]) -> bool {
     bytes.split_last_chunk().is_some_and(|(content, stored)| *stored == checksum(content))
 }
 
@@ -82,6 +80,7 @@ fn corrected(mut bytes: Vec<u8>) -> Option<Bytes> {
     let mut difference = crc32fast::hash(content) ^ u32::from_le_bytes(*stored);
     // The content is intact, and the checksum itself may have the wrong byte.
     if difference.to_le_bytes().iter().filter(|byte| **byte != 0).count() <= 1 {
+        *stored = (u32::from_le_bytes(*stored) ^ difference).to_le_bytes();
         return Some(bytes.into());
     }
     for byte in content.iter_mut().rev() {
@@ -130,6 +129,28 @@ impl Block {
         let (rest, len) = bytes.split_last_chunk()?;
         let len = u32::from_le_bytes(*len) as usize;
         Some(Block { ends: rest.len().checked_sub(len.checked_mul(4)?)?, len, bytes })
+    }
+
+    /// The length of the block with which some bytes end. `None` if they cannot end with one.
+    pub(super) fn length_at_end(bytes: &[u8]) -> Option<usize> {
+        let (rest, len) = bytes.split_last_chunk()?;
+        let ends_bytes = (u32::from_le_bytes(*len) as usize).checked_mul(4)?;
+        let (before, ends) = rest.split_at(rest.len().checked_sub(ends_bytes)?);
+        let entries_bytes = u32::from_le_bytes(*ends.last_chunk()?) as usize;
+        let start = before.len().checked_sub(entries_bytes)?;
+        // Each entry has a key and two lengths.
+        let ends = ends.as_chunks().0.iter().map(|end| u64::from(u32::from_le_bytes(*end)));
+        let has_entries = std::iter::once(0).chain(ends).is_sorted_by(|end, next| end + 4 < *next);
+        has_entries.then_some(bytes.len() - start)
+    }
+
+    /// The entries before the first malformed one.
+    pub(super) fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
+        (0..self.len).map_while(|number| self.entry(number))
+    }
+
+    pub(super) fn last(&self) -> Option<Entry<'_>> {
+        self.entry(self.len.checked_sub(1)?)
     }
 
     /// `None` if the block is malformed, or has no such entry.

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::keys::Hasher;
 
+use super::binding::Binding;
 use super::block::{Place, ReadMode};
 use super::files::{File, FileError, FileId, FileReader, Pass};
-use super::parts::Part;
-use super::sorted_file::SortedFile;
+use super::parts::{Part, origin_of};
 use super::sorted_writer::Encoder;
 
 #[derive(Clone)]
@@ -32,7 +32,8 @@ struct Progress {
 
 impl Original {
     fn begin(&self) -> Progress {
-        Progress { encoder: Encoder::new(self.block_bytes, self.has_filters), next_entry: 0, offset: 0, top: None }
+        let binding = Binding::new(self.part.layout(), || origin_of(b"clean copy", std::slice::from_ref(&self.part)));
+        Progress { encoder: Encoder::new(self.block_bytes, self.has_filters, binding), next_entry: 0, offset: 0, top: None }
     }
 
     /// The next `length` bytes. Fewer at the end.
@@ -112,5 +113,5 @@ pub(super) fn clean_copy(part: &Part, block_bytes: usize, has_filters: bool) -> 
     };
     let id = FileId { digest: hasher.digest(), bytes: pass.offset };
     let copy = CleanCopy { id, original };
-    Ok(Part::new(SortedFile::new(pass.encoder.head(id, top), Some(Arc::new(copy)))))
+    Ok(pass.encoder.into_part(Arc::new(copy), top))
 }

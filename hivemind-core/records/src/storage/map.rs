@@ -7,10 +7,13 @@ use std::fmt;
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
 use bytes::Bytes;
+use hivemind_types::ids::Digest256;
+use hivemind_types::keys::hash;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::damaged::fill_gaps;
+use super::binding::{Binding, Layout};
 use super::block::{Block, BlockBuilder, Entry, ReadMode};
 use super::clean_copy::clean_copy;
 use super::files::{FileError, Files, Sizes};
@@ -45,10 +48,8 @@ pub(crate) trait Value: Clone + Send + Sync + 'static {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8];
     fn read(bytes: &[u8], body: Body) -> Option<Self>;
 
-    /// The memory that it points to, in bytes.
-    fn memory(&self) -> u64 {
-        0
-    }
+    /// The memory that it points to, in bytes. Memory that it shares counts too, because a manifest repeats it.
+    fn memory(&self) -> u64;
 }
 
 /// Clones share memory and files. After a change has returned an error, the map is not valid any more.
@@ -99,6 +100,15 @@ fn value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
     V::read(entry.value, position.cursor.body(entry)).ok_or_else(|| position.damaged())
 }
 
+/// Like [`value_at`], but the value does not keep its block in memory. A command may put it into a map, which counts only its own size.
+fn owned_value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
+    let entry = position.entry()?;
+    if entry.body.is_empty() {
+        return value_at(position);
+    }
+    V::read(entry.value, Body::Here(Bytes::copy_from_slice(entry.body))).ok_or_else(|| position.damaged())
+}
+
 /// The entry of a key, and the place of its part.
 fn find<'a, K: Key>(parts: &'a [Part], key: &K) -> Result<Option<(usize, Position<'a>)>, FileError> {
     if parts.is_empty() {
@@ -133,6 +143,18 @@ fn write_all<'a, K: Key, V: Value, E>(
         let (length, body) = (bytes.len(), value.write(&mut bytes));
         add(&bytes[..length], &bytes[length..], body)
     })
+}
+
+/// The [origin](Binding::new) of a file with these entries. A CRC suffices, and is much faster than a second SHA-256 of the content.
+fn origin_of_flush<K: Key, V: Value>(entries: &OrdMap<K, V>) -> Digest256 {
+    let mut sums: [crc32fast::Hasher; 3] = Default::default();
+    let Ok(()) = write_all::<K, V, std::convert::Infallible>(entries.iter(), |key, value, body| {
+        for (sum, bytes) in sums.iter_mut().zip([key, value, body]) {
+            sum.update(bytes);
+        }
+        Ok(())
+    });
+    hash(&[sums.map(|sum| sum.finalize().to_le_bytes()).as_flattened()])
 }
 
 /// Joins two sorted lists that have no key in common. An error of the second one comes at once, because it may hide the next key.
@@ -177,11 +199,27 @@ impl<K: Key, V: Value> Map<K, V> {
         in_memory.chain(self.parts.iter().flat_map(|part| part.readable(|_| true)))
     }
 
+    /// Passes all entries to a function. It reads one file after the other, in the order that they have in a backup.
+    pub(crate) fn for_each_by_file(&self, mut take: impl FnMut(K, V) -> Result<(), FileError>) -> Result<(), FileError> {
+        for (key, value) in self.maps_in_memory().flatten() {
+            take(key.clone(), value.clone())?;
+        }
+        let mut parts = self.parts.clone();
+        parts.sort_by_key(Part::id);
+        for part in &parts {
+            let mut scan = Scan::once(std::slice::from_ref(part));
+            while let Some(position) = scan.next()? {
+                take(key_at(position)?, value_at(position)?)?;
+            }
+        }
+        Ok(())
+    }
+
     pub(crate) fn get(&self, key: &K) -> Result<Option<V>, FileError> {
         if let Some(value) = self.maps_in_memory().find_map(|map| map.get(key)) {
             return Ok(Some(value.clone()));
         }
-        find(&self.parts, key)?.map(|(_, position)| value_at(&position)).transpose()
+        find(&self.parts, key)?.map(|(_, position)| owned_value_at(&position)).transpose()
     }
 
     /// Adds an entry with a key that the map does not have.
@@ -352,7 +390,7 @@ pub(crate) trait AnyMap {
     /// Replaces the files that have removed entries by [clean copies](super::clean_copy).
     fn leave_out_removed(&mut self, sizes: Sizes) -> Result<(), FileError>;
     /// Returns the work that writes the entries in memory to a file. The map can change meanwhile.
-    fn begin_flush(&mut self) -> Flush;
+    fn begin_flush(&mut self, layout: Layout) -> Flush;
     /// Takes the file of the last flush. `None`: it has failed.
     fn finish_flush(&mut self, part: Option<&Part>);
     /// See [`choose_merge`].
@@ -411,12 +449,12 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         Ok(())
     }
 
-    fn begin_flush(&mut self) -> Flush {
+    fn begin_flush(&mut self, layout: Layout) -> Flush {
         self.finish_flush(None);
         let (entries, memory) = (std::mem::take(&mut self.recent), std::mem::take(&mut self.memory));
         self.flushing = Some(Box::new(Flushing { all: entries.clone(), remaining: entries.clone(), memory }));
         Box::new(move |files| {
-            let mut writer = SortedWriter::new(files, K::HAS_FILTERS)?;
+            let mut writer = SortedWriter::new(files, K::HAS_FILTERS, Binding::new(layout, || origin_of_flush(&entries)))?;
             write_all(entries.iter(), |key, value, body| writer.add(key, value, body))?;
             writer.finish()
         })
@@ -431,8 +469,8 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         };
         assert_eq!(part.len() as usize, all.len(), "a flush writes all entries");
         let (removed, mut remaining) = (all.len() - remaining.len(), remaining.keys().peekable());
-        for (number, (_, value)) in (0..).zip(&all).filter(|(_, (key, _))| remaining.next_if_eq(key).is_none()).take(removed) {
-            part.remove(number, value.memory());
+        for (number, (key, value)) in (0..).zip(&all).filter(|(_, (key, _))| remaining.next_if_eq(key).is_none()).take(removed) {
+            part.remove(number, key.memory() + value.memory());
         }
         self.parts.extend((part.len() > 0).then_some(part));
         self.assert_counts();

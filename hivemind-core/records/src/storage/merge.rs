@@ -1,7 +1,8 @@
 //! When the files of a map are merged, and how the new file replaces them.
 
+use super::binding::{Binding, Layout};
 use super::files::{FileError, Files, Sizes};
-use super::parts::{Part, Scan};
+use super::parts::{Part, Scan, origin_of};
 use super::sorted_writer::SortedWriter;
 
 /// The maximum number of files in one merge.
@@ -60,9 +61,9 @@ impl Merge {
         Merge { inputs, output, origins }
     }
 
-    pub(crate) fn run(inputs: Vec<Part>, has_filters: bool, files: &dyn Files) -> Result<Self, FileError> {
+    pub(crate) fn run(inputs: Vec<Part>, has_filters: bool, layout: Layout, files: &dyn Files) -> Result<Self, FileError> {
         let mut scan = Scan::once(&inputs);
-        let mut writer = SortedWriter::new(files, has_filters)?;
+        let mut writer = SortedWriter::new(files, has_filters, Binding::new(layout, || origin_of(b"merge", &inputs)))?;
         let mut origins = Vec::new();
         while let Some(position) = scan.next()? {
             let entry = position.entry()?;

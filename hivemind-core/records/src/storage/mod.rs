@@ -12,12 +12,15 @@
 //! A command must not continue without an entry that it cannot read. So a failed read returns a [`ReadError`], and marks its
 //! file for the [repair](crate::repair).
 
+mod binding;
 mod block;
 mod clean_copy;
+mod confirmation;
 mod files;
 #[cfg(any(test, feature = "testing"))]
 mod fixture;
 mod key_filter;
+mod leaf_search;
 mod map;
 mod merge;
 mod parts;
@@ -25,6 +28,7 @@ mod rescue;
 mod sorted_file;
 mod sorted_writer;
 
+pub(crate) use binding::{FileIdentity, Layout};
 pub use files::{DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass, ReadError, Sizes};
 #[cfg(any(test, feature = "testing"))]
 pub use fixture::MemoryFiles;
@@ -33,5 +37,5 @@ pub(crate) use map::Flush;
 pub(crate) use map::{AnyMap, Key, Map, MapHead, Value, fill_gaps};
 pub(crate) use merge::{Merge, most_wasteful};
 pub(crate) use parts::{Part, PartHead};
-pub(crate) use rescue::{KeyRange, Rescue};
+pub(crate) use rescue::{Evidence, KeyRange, Rescue};
 pub(crate) use sorted_file::{Body, LargeBody};

@@ -5,8 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use hivemind_types::ids::Digest256;
+use hivemind_types::keys::Hasher;
+use hivemind_types::wire::codec;
 use serde::{Deserialize, Serialize};
 
+use super::binding::{Binding, FileIdentity, Layout};
 use super::block::{Entry, ReadMode};
 use super::files::{File, FileError, FileId, Files};
 use super::key_filter::KeyHash;
@@ -52,11 +56,48 @@ impl Part {
             return None;
         }
         let len = file.entries - removed.iter().map(|word| word.count_ones()).sum::<u32>();
-        Some(Part { file: SortedFile::new(file, None), removed: Arc::new(removed), removed_bytes, len })
+        Some(Part { file: SortedFile::new(file, None, None), removed: Arc::new(removed), removed_bytes, len })
     }
 
     pub(crate) fn open(&mut self, files: &dyn Files) {
-        self.file = SortedFile::new(self.file.head.clone(), files.get(&self.id()));
+        self.file = SortedFile::new(self.file.head.clone(), files.get(&self.id()), self.identity().map(Binding::Stamps));
+    }
+
+    pub(crate) fn layout(&self) -> Layout {
+        self.file.layout()
+    }
+
+    /// `None` for a plain file.
+    pub(crate) fn identity(&self) -> Option<FileIdentity> {
+        match self.file.binding.get()? {
+            Binding::Stamps(identity) => Some(*identity),
+            Binding::Fingerprints(_) => None,
+        }
+    }
+
+    /// Completes [`Part::from_head`] for a bound file.
+    pub(crate) fn set_identity(&self, identity: FileIdentity) {
+        self.file.binding.get_or_init(|| Binding::Stamps(identity));
+    }
+
+    /// See [`SortedFile::is_confirmed`].
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.file.is_confirmed()
+    }
+
+    /// Whether the next read would confirm the file first.
+    pub(crate) fn awaits_confirmation(&self) -> bool {
+        !self.is_confirmed() && !self.is_suspect()
+    }
+
+    /// See [`SortedFile::confirm`]. After an error, the file is suspect.
+    pub(crate) fn confirm(&self) -> Result<(), FileError> {
+        self.file.confirm()
+    }
+
+    /// See [`SortedFile::is_assumed_intact`].
+    pub(crate) fn assume_intact(&self) {
+        self.file.is_assumed_intact.store(true, Ordering::Relaxed);
     }
 
     /// `None` if the file is missing.
@@ -173,6 +214,16 @@ impl Part {
     pub(super) fn start(&self, mode: ReadMode) -> Position<'_> {
         Position { part: self, cursor: Cursor::new(&self.file, mode), number: 0 }
     }
+}
+
+/// The [origin](Binding::new) of a file that is made of some parts. `recipe` says how.
+pub(super) fn origin_of(recipe: &[u8], parts: &[Part]) -> Digest256 {
+    let mut hasher = Hasher::default();
+    hasher.update(recipe);
+    for part in parts {
+        hasher.update(&codec::encode(&(part.id(), &part.removed[..])));
+    }
+    hasher.digest()
 }
 
 /// An entry of a part.

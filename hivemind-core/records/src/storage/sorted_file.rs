@@ -5,7 +5,7 @@
 //! memory, so a search takes two reads.
 //!
 //! If the files of a map overlap, a search asks each of them. Then a [filter](super::key_filter) follows the number in the entry of each leaf,
-//! and the index blocks stay in memory too. So most searches read only the leaf that has the key.
+//! and the index blocks stay in memory too, unless the keys are long. So most searches read only the leaf that has the key.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -15,9 +15,14 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::binding::{Binding, Layout};
 use super::block::{Block, Entry, Place, ReadMode};
+use super::confirmation::confirm;
 use super::files::{File, FileError, FileId};
 use super::key_filter::KeyHash;
+
+/// An index block stays in memory only if it has at most this many bytes for each entry below it. It repeats some of the keys.
+const MAX_KEPT_BYTES_PER_ENTRY: usize = 16;
 
 /// What a manifest has about a file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -36,6 +41,10 @@ pub(super) struct SortedFile {
     /// `None` in a decoded region, until it is opened, and if the file is missing.
     pub(super) handle: Option<Arc<dyn File>>,
     top: OnceLock<Top>,
+    /// Empty for a plain file that is not confirmed.
+    pub(super) binding: OnceLock<Binding>,
+    /// Whether a right CRC-32 suffices.
+    pub(super) is_assumed_intact: AtomicBool,
     /// Whether a read has failed, in any clone of the region. This starts the repair.
     pub(super) is_suspect: AtomicBool,
     /// Whether the last failed read had an error of the operating system, so that the content may be intact.
@@ -77,13 +86,15 @@ struct Top {
 }
 
 impl SortedFile {
-    pub(super) fn new(head: FileHead, handle: Option<Arc<dyn File>>) -> Arc<Self> {
+    pub(super) fn new(head: FileHead, handle: Option<Arc<dyn File>>, binding: Option<Binding>) -> Arc<Self> {
         Arc::new(SortedFile {
             head,
             is_suspect: AtomicBool::new(handle.is_none()),
             may_be_intact: AtomicBool::new(false),
             handle,
             top: OnceLock::new(),
+            binding: binding.map(OnceLock::from).unwrap_or_default(),
+            is_assumed_intact: AtomicBool::new(false),
         })
     }
 
@@ -102,40 +113,72 @@ impl SortedFile {
         error
     }
 
+    pub(super) fn layout(&self) -> Layout {
+        match self.binding.get() {
+            Some(Binding::Stamps(_)) => Layout::Bound,
+            Some(Binding::Fingerprints(_)) | None => Layout::Plain,
+        }
+    }
+
+    /// Whether a read recognizes a piece of another file or place.
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.binding.get().is_some() || self.is_assumed_intact.load(Ordering::Relaxed)
+    }
+
+    /// Reads the whole file, unless it is confirmed.
+    pub(super) fn confirm(&self) -> Result<(), FileError> {
+        if !self.is_confirmed() {
+            let handle = self.handle.as_deref().ok_or_else(|| self.damaged())?;
+            let binding = confirm(handle, self.head.top).map_err(|error| self.failed(error))?;
+            self.binding.get_or_init(|| binding);
+        }
+        Ok(())
+    }
+
+    /// See [`Binding::accepts`]. A file that is not confirmed accepts any piece.
+    pub(super) fn accepts(&self, piece: &[u8], place: Place) -> bool {
+        self.binding.get().is_none_or(|binding| binding.accepts(piece, place)) || self.is_assumed_intact.load(Ordering::Relaxed)
+    }
+
+    /// Returns the bytes that were written to a place, or an error.
     fn read(&self, place: Place, mode: ReadMode) -> Result<Bytes, FileError> {
+        // Each attempt may read the whole file, so only the repair makes another one.
+        if !self.is_confirmed() && self.is_suspect.load(Ordering::Relaxed) {
+            return Err(FileError::Damaged(self.head.id));
+        }
+        self.confirm()?;
+        self.read_plausible(place, mode)
+    }
+
+    /// Like [`SortedFile::read`], but if the file is not confirmed, the bytes may be those of another file or place.
+    pub(super) fn read_plausible(&self, place: Place, mode: ReadMode) -> Result<Bytes, FileError> {
         let handle = self.handle.as_deref().ok_or_else(|| self.damaged())?;
-        place.read(handle, mode).map_err(|error| self.failed(error))
+        let mut piece = place.read(handle, self.layout().trailer_bytes(), mode).map_err(|error| self.failed(error))?;
+        if !self.accepts(&piece, place) {
+            return Err(self.damaged());
+        }
+        piece.truncate(place.length());
+        Ok(piece)
     }
 
     fn block(&self, place: Place, mode: ReadMode) -> Result<Block, FileError> {
         Block::parse(self.read(place, mode)?).ok_or_else(|| self.damaged())
     }
 
-    /// The body of an entry of this file, for a job.
+    /// The body of an entry of this file, for a job. It is as certain as the entry.
     pub(super) fn whole_body<'a>(&self, entry: Entry<'a>) -> Result<Cow<'a, [u8]>, FileError> {
         Ok(match entry.place {
-            Some(place) => Cow::Owned(self.read(place, ReadMode::Once)?.into()),
+            Some(place) => Cow::Owned(self.read_plausible(place, ReadMode::Once)?.into()),
             None => Cow::Borrowed(entry.body),
         })
     }
 
-    /// All leaves that can be read, in their order. One wrong byte in the blocks above them hides none.
-    pub(super) fn readable_leaves(&self) -> impl Iterator<Item = Loaded> {
-        let kept = self.top.get();
-        let top = kept.map(|top| top.block.clone()).or_else(|| self.block(self.head.top, ReadMode::Correcting).ok());
-        let indexes = top.into_iter().flat_map(|top| children(top, 0)).filter_map(move |(number, place, numbers)| {
-            let in_memory = kept.and_then(|top| top.children.get()?[number].get().cloned());
-            Some(Loaded { block: in_memory.or_else(|| self.block(place, ReadMode::Correcting).ok())?, numbers })
-        });
-        let mut end = 0;
-        indexes.flat_map(|index| children(index.block, index.numbers.start)).filter_map(move |(_, place, numbers)| {
-            let block = self.block(place, ReadMode::Once).ok()?;
-            if block.len != numbers.len() || numbers.start < end || numbers.end > self.head.entries {
-                return None;
-            }
-            end = numbers.end;
-            Some(Loaded { block, numbers })
-        })
+    pub(super) fn top_in_memory(&self) -> Option<Block> {
+        Some(self.top.get()?.block.clone())
+    }
+
+    pub(super) fn index_in_memory(&self, number: usize) -> Option<Block> {
+        self.top.get()?.children.get()?.get(number)?.get().cloned()
     }
 
     fn top(&self) -> Result<&Top, FileError> {
@@ -150,9 +193,16 @@ impl SortedFile {
     /// Whether the filter of its leaf has a key. The key must not be above the last one.
     pub(super) fn may_have(&self, key: &[u8], hash: KeyHash) -> Result<bool, FileError> {
         let (top, is_before) = (self.top()?, |entry: Entry<'_>| Some(entry.key < key));
-        let (number, place, _) = self.child(&top.block, 0, &is_before)?;
+        let (number, place, numbers) = self.child(&top.block, 0, &is_before)?;
         let kept = &top.children.get_or_init(|| vec![OnceLock::new(); top.block.len].into())[number];
-        let index = kept.get().map_or_else(|| self.block(place, ReadMode::Once).map(|block| kept.get_or_init(|| block)), Ok)?;
+        let index = match kept.get() {
+            Some(index) => index,
+            None if place.length() > MAX_KEPT_BYTES_PER_ENTRY * numbers.len() => &self.block(place, ReadMode::Cached)?,
+            None => {
+                let index = self.block(place, ReadMode::Once)?;
+                kept.get_or_init(|| index)
+            }
+        };
         let filter = index.partition_point(is_before).and_then(|leaf| index.entry(leaf)?.value.get(size_of::<u32>()..));
         Ok(hash.may_be_in(filter.ok_or_else(|| self.damaged())?))
     }
@@ -166,7 +216,7 @@ impl SortedFile {
     fn index(&self, is_before: IsBefore<'_>, mode: ReadMode) -> Result<Loaded, FileError> {
         let top = self.top()?;
         let (number, place, numbers) = self.child(&top.block, 0, is_before)?;
-        let kept = top.children.get().and_then(|children| children[number].get().cloned());
+        let kept = self.index_in_memory(number);
         Ok(Loaded { block: kept.map_or_else(|| self.block(place, mode), Ok)?, numbers })
     }
 
@@ -188,8 +238,7 @@ pub(super) struct Loaded {
 impl Loaded {
     /// Whether a key is between the first and the last one of the block.
     fn surrounds(&self, key: &[u8]) -> bool {
-        let last = self.block.len.checked_sub(1).and_then(|last| self.block.entry(last));
-        last.is_some_and(|last| key <= last.key) && self.block.entry(0).is_some_and(|first| first.key <= key)
+        self.block.last().is_some_and(|last| key <= last.key) && self.block.entry(0).is_some_and(|first| first.key <= key)
     }
 }
 
@@ -201,7 +250,8 @@ pub(super) struct Cursor<'a> {
     leaf: Option<Loaded>,
 }
 
-fn end_of(child: Entry<'_>) -> Option<u32> {
+/// The number of entries up to the end of a child.
+pub(super) fn end_of(child: Entry<'_>) -> Option<u32> {
     Some(u32::from_le_bytes(*child.value.first_chunk()?))
 }
 
@@ -210,10 +260,6 @@ fn child_at(parent: &Block, start: u32, number: usize) -> Option<(usize, Place, 
     let start = number.checked_sub(1).map_or(Some(start), |before| end_of(parent.entry(before)?))?;
     let child = parent.entry(number)?;
     Some((number, child.place?, start..end_of(child)?))
-}
-
-fn children(parent: Block, start: u32) -> impl Iterator<Item = (usize, Place, Range<u32>)> {
-    (0..parent.len).filter_map(move |number| child_at(&parent, start, number))
 }
 
 impl<'a> Cursor<'a> {

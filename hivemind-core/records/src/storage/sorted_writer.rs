@@ -1,9 +1,12 @@
 //! Encodes and writes a [sorted file](super::sorted_file).
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
-use super::block::{BlockBuilder, Entry, Place, checksum};
-use super::files::{FileError, FileId, FileReader, FileWriter, Files};
+use super::binding::Binding;
+use super::block::{BlockBuilder, Entry, Place};
+use super::files::{File, FileError, FileReader, FileWriter, Files};
 use super::key_filter::{KeyHash, write_filter};
 use super::parts::Part;
 use super::sorted_file::{FileHead, SortedFile};
@@ -16,13 +19,14 @@ const LEAF: usize = 0;
 const INDEX: usize = 1;
 const TOP: usize = 2;
 
-/// Turns entries into the bytes of a file. The same entries give the same bytes.
+/// Turns entries into the bytes of a file. The same entries and binding give the same bytes.
 pub(super) struct Encoder {
     /// The bytes that the owner has not taken yet.
     pub(super) output: Vec<u8>,
     /// The size of the file so far.
     length: u64,
     block_bytes: usize,
+    binding: Binding,
     /// The leaf, the index block and the top block that get the next entries.
     levels: [BlockBuilder; 3],
     /// The keys of the leaf. `None` if the file has no filters.
@@ -33,9 +37,9 @@ pub(super) struct Encoder {
 }
 
 impl Encoder {
-    pub(super) fn new(block_bytes: usize, has_filters: bool) -> Self {
+    pub(super) fn new(block_bytes: usize, has_filters: bool, binding: Binding) -> Self {
         let keys = has_filters.then(Vec::new);
-        Encoder { output: Vec::new(), length: 0, block_bytes, levels: Default::default(), keys, first: None, entries: 0, bytes: 0 }
+        Encoder { output: Vec::new(), length: 0, block_bytes, binding, levels: Default::default(), keys, first: None, entries: 0, bytes: 0 }
     }
 
     /// Whether an entry with this key may come next.
@@ -83,10 +87,9 @@ impl Encoder {
 
     fn write(&mut self, bytes: &[u8]) -> Place {
         let place = Place { offset: self.length, length: bytes.len() as u32 };
-        for piece in [bytes, &checksum(bytes)] {
-            self.output.extend_from_slice(piece);
-            self.length += piece.len() as u64;
-        }
+        let start = self.output.len();
+        self.binding.write(bytes, place.offset, &mut self.output);
+        self.length += (self.output.len() - start) as u64;
         place
     }
 
@@ -101,10 +104,12 @@ impl Encoder {
         self.write(&top)
     }
 
-    pub(super) fn head(&self, id: FileId, top: Place) -> FileHead {
+    pub(super) fn into_part(self, handle: Arc<dyn File>, top: Place) -> Part {
+        let id = handle.id();
         assert_eq!(id.bytes, self.length, "the file has all bytes");
         let first = self.first.clone().unwrap_or_default();
-        FileHead { id, top, entries: self.entries, bytes: self.bytes, first, last: self.levels[LEAF].last_key.clone().into() }
+        let head = FileHead { id, top, entries: self.entries, bytes: self.bytes, first, last: self.levels[LEAF].last_key.clone().into() };
+        Part::new(SortedFile::new(head, Some(handle), Some(self.binding.complete())))
     }
 }
 
@@ -115,8 +120,8 @@ pub(super) struct SortedWriter {
 }
 
 impl SortedWriter {
-    pub(super) fn new(files: &dyn Files, has_filters: bool) -> Result<Self, FileError> {
-        Ok(SortedWriter { file: FileWriter::new(files)?, encoder: Encoder::new(files.sizes().block_bytes, has_filters) })
+    pub(super) fn new(files: &dyn Files, has_filters: bool, binding: Binding) -> Result<Self, FileError> {
+        Ok(SortedWriter { file: FileWriter::new(files)?, encoder: Encoder::new(files.sizes().block_bytes, has_filters, binding) })
     }
 
     /// See [`Encoder::accepts`].
@@ -139,7 +144,7 @@ impl SortedWriter {
         let top = self.encoder.end();
         self.file.append(&self.encoder.output)?;
         let handle = self.file.finish(None)?;
-        Ok(Part::new(SortedFile::new(self.encoder.head(handle.id(), top), Some(handle))))
+        Ok(self.encoder.into_part(handle, top))
     }
 }
 
@@ -150,6 +155,7 @@ mod tests {
     use super::*;
     use crate::storage::block::ReadMode;
     use crate::storage::fixture::MemoryFiles;
+    use crate::storage::leaf_search::Leaves;
     use crate::storage::sorted_file::Cursor;
 
     /// Runs of keys with one length, on both sides of [`LONG_KEY_BYTES`].
@@ -159,12 +165,26 @@ mod tests {
             .prop_map(|runs| runs.into_iter().flat_map(|(length, count)| std::iter::repeat_n(length, count)).collect())
     }
 
+    #[test]
+    fn only_the_index_blocks_of_short_keys_stay_in_memory() {
+        for (length, stays) in [(4, true), (4_096, false)] {
+            let mut writer = SortedWriter::new(&MemoryFiles::default(), true, Binding::Fingerprints(Vec::new())).unwrap();
+            for byte in 0..40 {
+                writer.add(&vec![byte; length], b"value", b"").unwrap();
+            }
+            let file = writer.finish().unwrap().file;
+            let key = vec![0; length];
+            assert!(file.may_have(&key, KeyHash::of(&key)).unwrap());
+            assert_eq!(file.index_in_memory(0).is_some(), stays);
+        }
+    }
+
     proptest! {
         #[test]
         fn each_entry_is_found_by_its_key_and_its_number_with_any_mix_of_lengths(lengths in key_lengths(), has_filters: bool) {
             let key_of = |(number, length): (u32, &usize)| [&number.to_be_bytes()[..], &vec![b'k'; length - 4]].concat();
             let keys: Vec<Vec<u8>> = (0..).zip(&lengths).map(key_of).collect();
-            let mut writer = SortedWriter::new(&MemoryFiles::default(), has_filters).unwrap();
+            let mut writer = SortedWriter::new(&MemoryFiles::default(), has_filters, Binding::Fingerprints(Vec::new())).unwrap();
             for key in &keys {
                 writer.add(key, b"value", b"").unwrap();
             }
@@ -176,7 +196,7 @@ mod tests {
                 prop_assert!(cursor.entry(number).unwrap().key == &key[..]);
                 prop_assert!(!has_filters || file.may_have(key, KeyHash::of(key)).unwrap());
             }
-            prop_assert_eq!(file.readable_leaves().map(|leaf| leaf.block.len).sum::<usize>(), keys.len());
+            prop_assert_eq!(Leaves::of(&file, has_filters).read().map(|leaf| leaf.block.len).sum::<usize>(), keys.len());
         }
     }
 }

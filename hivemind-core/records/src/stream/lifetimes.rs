@@ -100,4 +100,8 @@ impl Value for End {
     fn read(bytes: &[u8], _: Body) -> Option<Self> {
         Key::read(bytes)
     }
+
+    fn memory(&self) -> u64 {
+        0
+    }
 }

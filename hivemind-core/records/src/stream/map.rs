@@ -93,7 +93,12 @@ impl StreamMap {
 
     /// The files that a snapshot keeps on this node: those in use, and the damaged ones whose records are still missing. Sorted.
     pub(crate) fn kept_file_ids(&self) -> Vec<FileId> {
-        sorted_ids(self.parts().chain(self.values().flat_map(|stream| &stream.records.missing.sources)))
+        sorted_ids(self.kept_parts())
+    }
+
+    /// See [`StreamMap::kept_file_ids`].
+    pub(crate) fn kept_parts(&self) -> impl Iterator<Item = &Part> {
+        self.parts().chain(self.values().flat_map(|stream| &stream.records.missing.sources))
     }
 
     /// Takes the handles of the files that the streams name.

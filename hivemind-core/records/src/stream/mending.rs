@@ -2,6 +2,9 @@
 //!
 //! It saves the readable entries in new files. The indexes follow from the records, so it fills their gaps itself. Records that it cannot read
 //! become [missing](crate::stream::record_map::Missing).
+//!
+//! A plain file with a wrong hash may have misplaced pieces that pass their checksums. So an index in such a file is derived as a whole, and
+//! all its records become missing. A record returns if the index confirms it, from another voter, or as the [last resort](Evidence).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
@@ -13,7 +16,7 @@ use super::history::Replaced;
 use super::record_map::revisions_of;
 use super::stored::{Newest, StoredRecord};
 use crate::model::{Attributes, Revision, RevisionSet, Subject};
-use crate::storage::{AnyMap, FileError, FileReader, Files, Key, KeyRange, Merge, Part, ReadError, Rescue, fill_gaps};
+use crate::storage::{AnyMap, Evidence, FileError, FileReader, Files, Key, KeyRange, Layout, Merge, Part, ReadError, Rescue, fill_gaps};
 
 /// The places of the indexes in [`Stream::maps`].
 const SUBJECTS: usize = 1;
@@ -82,6 +85,17 @@ fn ends<K: Key>((start, end): &KeyRange) -> Result<(K, K), MendingError> {
     key(start).zip(key(end)).ok_or(MendingError::NotDerivable)
 }
 
+/// If an entry is doubted, its key may be wrong too. Then the whole file is one gap.
+fn rescue_index(part: &Part, has_filters: bool, evidence: Evidence, files: &dyn Files) -> Result<Rescue, FileError> {
+    let mut has_doubted = false;
+    let mut rescue = Rescue::run(part, has_filters, evidence, files, |_| has_doubted = true)?;
+    if has_doubted {
+        let (first, last) = part.key_range();
+        rescue.gaps = vec![(Included(first.to_vec()), Included(last.to_vec()))];
+    }
+    Ok(rescue)
+}
+
 fn suspects(map: &dyn AnyMap) -> impl Iterator<Item = &Part> {
     map.parts().iter().filter(|part| part.is_suspect())
 }
@@ -100,6 +114,16 @@ impl Stream {
         self.records.missing.count > 0 || self.suspect_files().next().is_some()
     }
 
+    /// Whether less [`Evidence`] may save more.
+    pub(crate) fn has_unconfirmed_damage(&self) -> bool {
+        self.suspect_files().chain(&self.records.missing.sources).any(|part| !part.is_confirmed() && part.handle().is_some())
+    }
+
+    /// The latest layout among the files. It shows that all voters can read that one.
+    pub(crate) fn layout(&self) -> Layout {
+        self.maps().into_iter().flat_map(AnyMap::parts).map(Part::layout).max().unwrap_or_default()
+    }
+
     /// Whether one of the two maps of lifetimes can still read each end.
     #[cfg(any(test, feature = "testing"))]
     pub(crate) fn has_intact_lifetimes(&self) -> bool {
@@ -108,18 +132,28 @@ impl Stream {
     }
 
     /// Does the next step on a clone. It may read the whole stream.
-    pub(crate) fn mend(mut self, files: &dyn Files) -> Result<Mending, MendingError> {
+    pub(crate) fn mend(self, evidence: Evidence, files: &dyn Files) -> Result<Mending, MendingError> {
+        // The steps rely on each file that is not suspect.
+        for part in self.maps().into_iter().flat_map(AnyMap::parts).filter(|part| part.awaits_confirmation()) {
+            let _marks_the_file = part.confirm();
+        }
         let is_intact = |part: &Part| part.handle().is_some_and(|file| FileReader::new(Arc::clone(file)).verify().is_ok());
         let damaged_records = suspects(&self.records.map).next().cloned();
         if let Some(part) = damaged_records {
             return if is_intact(&part) { Ok(Mending::Intact(vec![part])) } else { self.rescue_records(&part, files) };
         }
-        let returned = self.read_missing_again(files.sizes().memory_bytes);
+        let returned = self.read_missing_again(evidence, files.sizes().memory_bytes);
         if !returned.is_empty() || self.suspect_files().next().is_none() {
             return Ok(Mending::Returned(returned));
         }
         let intact: Vec<Part> = self.suspect_files().filter(|part| is_intact(part)).cloned().collect();
-        if intact.is_empty() { self.mend_indexes(files) } else { Ok(Mending::Intact(intact)) }
+        if !intact.is_empty() {
+            return Ok(Mending::Intact(intact));
+        }
+        match self.clone().mend_indexes(Evidence::Confirmed, files) {
+            Err(MendingError::NotDerivable) if evidence == Evidence::Plausible => self.mend_indexes(evidence, files),
+            result => result,
+        }
     }
 
     /// Takes the result of [`Stream::mend`]. Returns whether it has changed something.
@@ -157,8 +191,12 @@ impl Stream {
     }
 
     fn rescue_records(&self, damaged: &Part, files: &dyn Files) -> Result<Mending, MendingError> {
-        let rescue = Rescue::run(damaged, false, files)?;
         let mut missing = RevisionSet::default();
+        let rescue = Rescue::run(damaged, false, Evidence::Confirmed, files, |key| {
+            if let Some(revision) = Revision::read(key) {
+                missing.insert(revision..=revision);
+            }
+        })?;
         for gap in &rescue.gaps {
             let (first, last) = ends::<Revision>(gap)?;
             let first = if matches!(gap.0, Excluded(_)) { first.next() } else { first };
@@ -186,27 +224,39 @@ impl Stream {
     }
 
     /// About `max_bytes` of the records that count as missing, although a file has them.
-    fn read_missing_again(&self, max_bytes: u64) -> Vec<StoredRecord> {
+    fn read_missing_again(&self, evidence: Evidence, max_bytes: u64) -> Vec<StoredRecord> {
         let missing = &self.records.missing;
         let parts = missing.sources.iter().chain(self.records.map.parts()).filter(|part| missing.revisions.overlaps(revisions_of(part)));
         let mut found = Vec::new();
         let mut bytes = 0;
-        for (_, record) in parts.flat_map(|part| part.readable::<Revision, StoredRecord>(|revision| missing.revisions.contains(*revision)))
-        {
-            bytes += record.size();
-            found.push(record);
-            if bytes >= max_bytes {
-                break;
+        let is_missing = |revision: &Revision| missing.revisions.contains(*revision);
+        for part in parts {
+            let doubted = part.doubted(false, evidence);
+            let mut trusted = part.clone();
+            trusted.remove_all_of(&doubted);
+            let is_confirmed = part.is_confirmed();
+            for (entries, is_trusted) in [(trusted, true), (doubted, false)].into_iter().filter(|(entries, _)| entries.len() > 0) {
+                // In a file that is not confirmed, the index decides wherever it can.
+                let is_right = |record: &StoredRecord| is_confirmed || self.matches_index(record).unwrap_or(is_trusted);
+                for record in entries.readable(is_missing).map(|(_, record)| record).filter(is_right) {
+                    bytes += record.size();
+                    found.push(record);
+                    if bytes >= max_bytes {
+                        return found;
+                    }
+                }
             }
         }
         found
     }
 
-    fn mend_indexes(&mut self, files: &dyn Files) -> Result<Mending, MendingError> {
+    fn mend_indexes(mut self, evidence: Evidence, files: &dyn Files) -> Result<Mending, MendingError> {
+        let layout = self.layout();
         let missing = self.heads_of_missing()?;
         let mut rescued = Vec::new();
         for (place, map) in self.maps_mut().into_iter().enumerate().skip(SUBJECTS) {
-            let rescues = suspects(map).map(|part| Rescue::run(part, map.has_filters(), files)).collect::<Result<Vec<_>, _>>()?;
+            let rescues =
+                suspects(map).map(|part| rescue_index(part, map.has_filters(), evidence, files)).collect::<Result<Vec<_>, _>>()?;
             rescues.iter().for_each(|rescue| map.finish_rescue(rescue));
             let gaps: Vec<KeyRange> = rescues.iter().flat_map(|rescue| rescue.gaps.iter().cloned()).collect();
             rescued.extend((!rescues.is_empty()).then_some((place, rescues, gaps)));
@@ -220,10 +270,10 @@ impl Stream {
             derived.lifetimes.paused_ms = self.lifetimes.paused_ms;
             for (revision, end) in self.lifetimes.readable() {
                 derived.lifetimes.set(revision, end)?;
-                derived.spill(files.sizes().memory_bytes, files)?;
+                derived.spill(files.sizes().memory_bytes, layout, files)?;
             }
         }
-        derived.spill(0, files)?;
+        derived.spill(0, layout, files)?;
         let mut indexes = Vec::new();
         for (place, rescues, gaps) in rescued {
             let filling = fill_gaps(self.maps()[place], &gaps, derived.maps()[place].parts(), files)?;
@@ -279,6 +329,7 @@ impl Stream {
     /// A stream without records, whose indexes have the entries of some subjects.
     fn derive_indexes(&self, selection: &Selection, missing: BTreeMap<Revision, Head>, files: &dyn Files) -> Result<Stream, ReadError> {
         let mut derived = Stream::new(self.config, Revision(0), self.is_upgraded);
+        let layout = self.layout();
         let mut missing = missing.into_values().peekable();
         for found in self.records.map.up_from(Unbounded) {
             let (revision, record) = found?;
@@ -290,7 +341,7 @@ impl Stream {
                 let checksum = if self.has_checksum(revision) { Some(crc32fast::hash(&record.clone().load(None)?.body)) } else { None };
                 let entry = Newest { revision, size: record.size().try_into().ok(), attributes: record.attributes, checksum };
                 derived.index(&record.head.subject, entry, record.head.is_deletion)?;
-                derived.spill(files.sizes().memory_bytes, files)?;
+                derived.spill(files.sizes().memory_bytes, layout, files)?;
             }
         }
         for head in missing {
@@ -308,13 +359,13 @@ impl Stream {
     }
 
     /// Writes each map to files that has more than `max_bytes` in memory. It waits for the disk.
-    fn spill(&mut self, max_bytes: u64, files: &dyn Files) -> Result<(), FileError> {
+    fn spill(&mut self, max_bytes: u64, layout: Layout, files: &dyn Files) -> Result<(), FileError> {
         for map in self.maps_mut().into_iter().filter(|map| map.memory() > max_bytes) {
-            let part = map.begin_flush()(files)?;
+            let part = map.begin_flush(layout)(files)?;
             map.finish_flush(Some(&part));
             let inputs = map.choose_merge(files.sizes()).to_vec();
             if !inputs.is_empty() {
-                map.finish_merge(&Merge::run(inputs, map.has_filters(), files)?);
+                map.finish_merge(&Merge::run(inputs, map.has_filters(), layout, files)?);
             }
         }
         Ok(())

@@ -17,6 +17,7 @@ mod refill;
 mod retention;
 mod salvage;
 pub(crate) mod stored;
+mod value_check;
 
 use std::ops::Bound;
 use std::sync::Arc;

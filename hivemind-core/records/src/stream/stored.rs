@@ -129,25 +129,42 @@ impl Value for Newest {
         let checksum = if read < rest.len() { Some(u32::from_le_bytes(rest[read..].try_into().ok()?)) } else { None };
         Some(Newest { revision, size, attributes, checksum })
     }
+
+    fn memory(&self) -> u64 {
+        0
+    }
 }
 
-/// Values without a body, in the encoding of the wire protocol.
-macro_rules! plain_values {
-    ($($type:ty),*) => {$(
-        impl Value for $type {
-            fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
-                codec::encode_into(self, bytes);
-                &[]
-            }
+impl Value for Revision {
+    fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
+        codec::encode_into(self, bytes);
+        &[]
+    }
 
-            fn read(bytes: &[u8], _: Body) -> Option<Self> {
-                codec::decode::<Self, MAX_VALUE_BYTES>(bytes).ok()
-            }
-        }
-    )*};
+    fn read(bytes: &[u8], _: Body) -> Option<Self> {
+        codec::decode::<Self, MAX_VALUE_BYTES>(bytes).ok()
+    }
+
+    fn memory(&self) -> u64 {
+        0
+    }
 }
 
-plain_values!(Revision, (Subject, u64));
+/// The subject and the size of a record in the history.
+impl Value for (Subject, u64) {
+    fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
+        codec::encode_into(self, bytes);
+        &[]
+    }
+
+    fn read(bytes: &[u8], _: Body) -> Option<Self> {
+        codec::decode::<Self, MAX_VALUE_BYTES>(bytes).ok()
+    }
+
+    fn memory(&self) -> u64 {
+        self.0.memory()
+    }
+}
 
 impl Key for Revision {
     const IS_ASCENDING: bool = true;

@@ -52,7 +52,7 @@ fn a_change_of_any_map_is_a_difference() {
         let mut changed = test.region.clone();
         let map = changed.data.streams.uncounted_mut().map_mut(&(name("kv"), place)).unwrap();
         let part = map.parts().first().cloned().unwrap_or_else(|| {
-            let part = map.begin_flush()(&test.files).unwrap();
+            let part = map.begin_flush(test.layout)(&test.files).unwrap();
             map.finish_flush(Some(&part));
             part
         });

@@ -214,7 +214,7 @@ fn the_encoding_of_manifests_and_files_is_as_released() {
 }
 
 fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {
-    let mut test = TestRegion::new();
+    let mut test = TestRegion { layout: Layout::Plain, ..TestRegion::new() };
     while let Some(command) = test.region.upkeep_command(u64::MAX, &has_feature) {
         test.region.apply(&command, Timestamp(test.now));
     }
@@ -264,11 +264,11 @@ proptest! {
                 MapStep::Remove(first, count) => (first..first + count).for_each(|n| assert_eq!(map.remove(&key(n)).unwrap(), model.remove(&key(n)))),
                 MapStep::Flush { succeeds } => match flush.take() {
                     Some(flush) => map.finish_flush(succeeds.then(|| flush(&files).unwrap()).as_ref()),
-                    None => flush = (map.memory() > 0).then(|| map.begin_flush()),
+                    None => flush = (map.memory() > 0).then(|| map.begin_flush(Layout::Plain)),
                 },
                 MapStep::Merge => match (merge.take(), map.choose_merge(Sizes::TINY).to_vec()) {
                     (Some(merge), _) => map.finish_merge(&merge),
-                    (None, parts) => merge = (!parts.is_empty()).then(|| Merge::run(parts, map.has_filters(), &files).unwrap()),
+                    (None, parts) => merge = (!parts.is_empty()).then(|| Merge::run(parts, map.has_filters(), Layout::Plain, &files).unwrap()),
                 },
                 MapStep::Restart => {
                     let head = std::mem::take(&mut map).head();
@@ -302,9 +302,9 @@ proptest! {
 
 /// Writes a map to one file, with or without filters, and opens it as a map with another type of values.
 fn reopened(mut map: Map<Subject, Revision>, has_filters: bool, files: &MemoryFiles) -> Map<Subject, Newest> {
-    let part = map.begin_flush()(files).unwrap();
+    let part = map.begin_flush(Layout::Plain)(files).unwrap();
     map.finish_flush(Some(&part));
-    map.finish_merge(&Merge::run(vec![part], has_filters, files).unwrap());
+    map.finish_merge(&Merge::run(vec![part], has_filters, Layout::Plain, files).unwrap());
     let mut opened = Map::default();
     opened.restore(map.head()).unwrap();
     opened.open(files);

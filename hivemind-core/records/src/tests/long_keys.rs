@@ -107,3 +107,17 @@ fn a_page_of_a_folder_with_long_names_fits_in_an_answer() {
     assert_eq!(page.names.len(), 256);
     assert!(page.next.as_ref() == page.names.last());
 }
+
+#[test]
+fn each_map_counts_its_long_keys_for_the_limit_of_memory() {
+    let mut test = TestRegion::with_files();
+    for key in longest_keys() {
+        for _ in 0..3 {
+            test.write("kv", vec![NewRecord { lifetime_ms: Some(60_000), ..record(&key, "") }]);
+        }
+    }
+    for ((_, place), map) in test.region.data.streams.maps() {
+        let in_manifest = codec::encode(&map.head()).len() as u64;
+        assert!(in_manifest <= map.memory(), "the map {place} has {in_manifest} bytes, and counts {}", map.memory());
+    }
+}

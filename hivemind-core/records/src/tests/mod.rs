@@ -6,6 +6,7 @@ mod digests;
 mod files;
 mod history;
 mod long_keys;
+mod misplaced_blocks;
 mod properties;
 mod queues;
 mod repairs;
@@ -29,7 +30,7 @@ use crate::later::LaterCommand;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
 use crate::request::Rules;
 use crate::request::reply::MAX_REPLY_BYTES;
-use crate::storage::{Files, MemoryFiles};
+use crate::storage::{Files, Layout, MemoryFiles};
 use crate::store::FileBacked;
 use crate::stream::Stream;
 
@@ -46,11 +47,12 @@ struct TestRegion {
     now: u64,
     /// Only used after [`TestRegion::use_files`].
     files: MemoryFiles,
+    layout: Layout,
 }
 
 impl TestRegion {
     fn new() -> Self {
-        TestRegion { region: RegionState::new(), now: 1_000_000, files: MemoryFiles::default() }
+        TestRegion { region: RegionState::new(), now: 1_000_000, files: MemoryFiles::default(), layout: Layout::Bound }
     }
 
     /// A region in a cluster that has all features.
@@ -63,6 +65,9 @@ impl TestRegion {
     fn use_files(&mut self) {
         self.region.open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
         self.region.allow_repairs();
+        if self.layout == Layout::Bound {
+            internal::allow_bound_files(&mut self.region);
+        }
     }
 
     fn tend(&mut self) {

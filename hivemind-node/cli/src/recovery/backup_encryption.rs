@@ -33,7 +33,12 @@ impl<T: Read + Seek + Send> Content for T {}
 
 /// Whether a file that begins with these bytes is encrypted.
 pub(super) fn is_encrypted(beginning: &[u8]) -> bool {
-    beginning.starts_with(MAGIC) || beginning.starts_with(ARMOR_MAGIC)
+    beginning.starts_with(MAGIC) || is_armored(beginning)
+}
+
+/// Whether it is encrypted, and encoded as text. In such a file, a seek reads everything before its target again.
+pub(super) fn is_armored(beginning: &[u8]) -> bool {
+    beginning.starts_with(ARMOR_MAGIC)
 }
 
 /// How to encrypt a new backup.
@@ -160,7 +165,7 @@ fn read_small(file: impl Read) -> io::Result<Vec<u8>> {
 }
 
 fn read_header(mut file: impl BufRead + Content + 'static, path: &Path) -> Result<Decryptor<Box<dyn Content>>, CliError> {
-    let is_armored = file.fill_buf().is_ok_and(|beginning| beginning.starts_with(ARMOR_MAGIC));
+    let is_armored = file.fill_buf().is_ok_and(is_armored);
     let binary: Box<dyn Content> = if is_armored { Box::new(ArmoredReader::new(file)) } else { Box::new(file) };
     Decryptor::new(binary).map_err(|error| undecryptable(path, &error))
 }

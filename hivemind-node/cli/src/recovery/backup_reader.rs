@@ -14,7 +14,7 @@ use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 use hivemind_storage::checksummed_file::has_right_checksum;
 
-use super::backup_encryption::{Content, DAMAGED, DecryptionArgs, is_encrypted};
+use super::backup_encryption::{Content, DAMAGED, DecryptionArgs, is_armored, is_encrypted};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -37,6 +37,8 @@ pub(super) fn read_backup(path: &Path, keys: &DecryptionArgs, printer: &Printer)
         _ => CliError::Usage(format!("cannot read {}: {error}", path.display())),
     };
     let mut file = BufReader::new(open(path).map_err(unreadable)?);
+    let is_pipe = file.stream_position().is_err();
+    let is_armored = is_armored(file.fill_buf().map_err(unreadable)?);
     let is_encrypted = is_encrypted(file.fill_buf().map_err(unreadable)?);
     let mut content = if is_encrypted { keys.decrypt(file, path, printer)? } else { Box::new(file) };
     let _progress = printer.progress(format!("checking {}", path.display()));
@@ -48,7 +50,8 @@ pub(super) fn read_backup(path: &Path, keys: &DecryptionArgs, printer: &Printer)
     }
     let mut offsets: Vec<_> = head.backup.files().into_iter().filter_map(|id| Some((id, *scanner.files().get(&id)?))).collect();
     offsets.sort_by_key(|(_, offset)| *offset);
-    let records = Records { reader: Mutex::new(Reader { content, position: None }), offsets };
+    let records =
+        Records { reader: Mutex::new(Reader { content, position: None }), offsets, is_pipe, is_armored, last_file: Mutex::default() };
     Ok(CheckedBackup { head, records, is_encrypted })
 }
 
@@ -118,6 +121,11 @@ pub(super) struct Records {
     reader: Mutex<Reader>,
     /// Each file with the offset of its content, in the order of the backup.
     pub(super) offsets: Vec<(FileId, u64)>,
+    /// A pipe cannot be read again.
+    pub(super) is_pipe: bool,
+    is_armored: bool,
+    /// The file of an armored backup that was read last. It saves the seeks between its blocks.
+    last_file: Mutex<Option<(FileId, Bytes)>>,
 }
 
 struct Reader {
@@ -130,8 +138,7 @@ impl Records {
     pub(super) fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
         let mut reader = self.reader.lock().expect("no read panics");
         match reader.position.take().and_then(|position| offset.checked_sub(position)) {
-            // In an armored file, a seek reads everything before its target again.
-            Some(gap) if gap <= CHUNK_BYTES as u64 => io::copy(&mut reader.content.by_ref().take(gap), &mut io::sink())?,
+            Some(gap) if self.is_armored || gap <= CHUNK_BYTES as u64 => io::copy(&mut reader.content.by_ref().take(gap), &mut io::sink())?,
             _ => reader.content.seek(SeekFrom::Start(offset))?,
         };
         reader.content.read_exact(buffer)?;
@@ -198,6 +205,22 @@ impl File for FileInBackup {
     }
 
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
+        if !self.backup.is_armored {
+            return self.read_in_place(offset, length);
+        }
+        let mut last_file = self.backup.last_file.lock().expect("no read panics");
+        let content = match last_file.take().filter(|(id, _)| *id == self.id) {
+            Some((_, content)) => content,
+            None => self.read_in_place(0, self.id.bytes as usize)?,
+        };
+        let bytes = Bytes::copy_from_slice(&content[offset as usize..][..length]);
+        *last_file = Some((self.id, content));
+        Ok(bytes)
+    }
+}
+
+impl FileInBackup {
+    fn read_in_place(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
         self.backup.read_at(&mut bytes, self.start + offset).map_err(|error| FileError::Failed(error.to_string()))?;
         Ok(bytes.into())

@@ -1,6 +1,7 @@
 //! `hivemind backup verify`: checks a backup, and prints what it contains. It needs neither a node nor its settings.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::Args;
 use hivemind_api::rfc3339;
@@ -10,6 +11,8 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::machine::Backup;
 use hivemind_core::size_text;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
+use hivemind_records::internal::{assume_intact_files, keys_with_wrong_values};
+use hivemind_records::store::{FileBacked as _, Files};
 use hivemind_records::{GLOBAL, RegionState};
 use serde::Serialize;
 
@@ -17,6 +20,9 @@ use super::backup_encryption::DecryptionArgs;
 use super::backup_reader::{CheckedBackup, read_backup, unusable};
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, counted};
+
+/// The maximum number of keys that an error lists.
+const MAX_LISTED_KEYS: usize = 20;
 
 /// Arguments of `hivemind backup verify`.
 #[derive(Clone, Debug, Args)]
@@ -59,7 +65,12 @@ struct StreamSummary {
 
 pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
     let path = &args.file;
-    let CheckedBackup { head, is_encrypted, .. } = read_backup(path, &args.keys, printer)?;
+    let CheckedBackup { head, records, is_encrypted } = read_backup(path, &args.keys, printer)?;
+    let can_read_values = !records.is_pipe || records.offsets.is_empty();
+    if !can_read_values {
+        printer.note("the values are not compared with their indexes, because a pipe can be read only once; pass a file or `-` for that");
+    }
+    let files = records.into_files();
     let decoded = head.backup.clone().decode().map_err(|error| unusable(path, error))?;
     let state = decoded.cluster_state();
     let mut streams = Vec::new();
@@ -69,6 +80,10 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
         };
         warn_of_losses(&region, name, printer);
         streams.extend(streams_of(&region, name));
+        if can_read_values {
+            let _progress = printer.progress(format!("checking the values of the region {name}"));
+            check_values(region, name, &files, path)?;
+        }
     }
     let summary = BackupSummary {
         file: path.display().to_string(),
@@ -91,6 +106,24 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
         "{} lacks the regions {}. It can restore everything else; keep a backup that has them",
         summary.file,
         summary.missing_regions.join(", ")
+    )))
+}
+
+/// Finds the values that were wrong on the voter already.
+fn check_values(mut region: RegionState, name: &str, files: &Arc<dyn Files>, path: &Path) -> Result<(), CliError> {
+    region.open(files);
+    assume_intact_files(&region);
+    let wrong = keys_with_wrong_values(&region).map_err(|error| unusable(path, error))?;
+    if wrong.is_empty() {
+        return Ok(());
+    }
+    let rows = wrong.iter().take(MAX_LISTED_KEYS).map(|(table, key)| vec![table.to_string(), key.to_string()]);
+    Err(CliError::Refused(format!(
+        "{} has {} in the region {name}, from a fault of the voter's disk. Create a backup on another voter, or write these keys \
+         again:\n{}",
+        path.display(),
+        counted(wrong.len() as u64, "wrong value"),
+        table(&["TABLE", "KEY"], rows).trim_end()
     )))
 }
 
