@@ -19,6 +19,8 @@ use crate::storage::{RaftEntry, RaftSnapshot, RaftWrite};
 
 /// The data of a larger snapshot stays in memory only while a follower needs it. In bytes.
 const LARGE_SNAPSHOT_BYTES: usize = 1 << 20;
+/// The maximum number of entries that stay in memory although they could be released. A small one takes several times the size of its data.
+const MAX_SPARE_ENTRIES: u64 = 16_384;
 /// glibc maps each allocation above 32 MiB separately. In bytes.
 const MAPPED_BYTES: usize = 33 << 20;
 
@@ -175,12 +177,12 @@ impl RaftLog {
         self.set_snapshot(snapshot_of(encoded, self.snapshot.get_metadata().term), Some(digest));
     }
 
-    /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` are left. They stay on disk.
+    /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` or [`MAX_SPARE_ENTRIES`] are left. They stay on disk.
     pub(super) fn release_entries(&mut self, through: u64, kept_bytes: usize) {
         let mut left = self.memory_bytes;
         let released = self.entries.iter().take_while(|entry| {
             left -= entry.data.len();
-            entry.index <= through && left >= kept_bytes
+            entry.index <= through && (left >= kept_bytes || through - entry.index >= MAX_SPARE_ENTRIES)
         });
         self.drop_entries(released.count());
     }
@@ -397,6 +399,15 @@ mod tests {
         assert_eq!((large.snapshot.data.len(), large.state_bytes()), (0, small.state_bytes() + 1));
         large.restore_snapshot(encoded(1, LARGE_SNAPSHOT_BYTES + 1));
         assert!(can_send_snapshot(&large));
+    }
+
+    #[test]
+    fn small_entries_are_released_by_their_number() {
+        let last = MAX_SPARE_ENTRIES + 10;
+        let entries = (2..=last).map(|index| Entry { index, term: 1, ..Entry::default() });
+        let mut log = RaftLog::new(HardState::default(), snapshot_of(encoded(1, 10), 1), (1, 1), entries.collect());
+        log.release_entries(last, 1_000);
+        assert_eq!(log.first_index(), Ok(11));
     }
 
     #[test]

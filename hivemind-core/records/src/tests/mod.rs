@@ -1,6 +1,7 @@
 //! Tests of a region without Raft.
 
 mod batches;
+mod churn;
 mod consumers;
 mod digests;
 mod files;
