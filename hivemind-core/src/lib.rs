@@ -59,4 +59,5 @@ pub mod internal {
     pub use crate::machine::health::replica_panics::assert_no_replica_panicked;
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::source::{Source, SourceState};
+    pub use crate::raft::log_loss::{EntryId, LogLoss, changes_voters, lose_entries_above};
 }

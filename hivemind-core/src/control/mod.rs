@@ -74,7 +74,7 @@ use crate::ids::{ClusterId, Epoch, GroupId, Index, NodeId, NodeName, ProposalId,
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::ControlGroupMessage;
 use crate::raft::configuration::Configuration;
-use crate::raft::{GroupOutput, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _};
+use crate::raft::{GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _};
 use crate::settings::ControlSettings;
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Time, Timestamp};
@@ -175,6 +175,17 @@ impl ControlPlane {
         self.group.log_tail().final_state(ctx.keys).filter(is_member).or_else(|| self.group.state().cloned().filter(is_member))
     }
 
+    /// See [`RaftGroup::loss`].
+    pub(crate) fn loss(&self) -> Option<LogLoss> {
+        self.group.loss()
+    }
+
+    /// See [`RaftGroup::rewrite_log`].
+    pub(crate) fn rewrite_log(&mut self, ctx: &mut Context<'_>) {
+        self.group.rewrite_log(ctx.now.time);
+        self.process(ctx);
+    }
+
     /// Whether this node hears a leader or a majority of the voters.
     pub(crate) fn hears_majority(&self, ctx: &Context<'_>) -> bool {
         !self.is_cut_off(ctx.now.time, &ctx.settings.control) || self.group.has_quorum(ctx)
@@ -241,6 +252,7 @@ impl ControlPlane {
             GroupOutput::LeadershipChanged { is_leader: true } => self.leader.on_leadership_gained(ctx),
             GroupOutput::LeadershipChanged { is_leader: false } => self.leader.on_leadership_lost(),
             GroupOutput::EntriesForgotten => self.outputs.push_back(Output::EntriesForgotten),
+            GroupOutput::OtherHistory => self.outputs.push_back(Output::OtherHistory),
             GroupOutput::Removed => self.outputs.push_back(Output::RemovedFromGroup),
             GroupOutput::UnknownData(data) => self.outputs.push_back(Output::UnknownData(data)),
         }

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{HostAccess, LogReplacement, NewLog, Output, RegionCopies};
 use crate::groups::RegionPart;
 use crate::ids::GroupId;
+use crate::raft::LogLoss;
 use crate::storage::RecoveredRaftLog;
 
 #[derive(Debug, Default)]
@@ -77,7 +78,7 @@ impl RegionCopies {
         }
         // The driver may have found damage, also in the log of a group that still runs.
         let listed = host.identity.iter().flat_map(|identity| &identity.raft_groups);
-        let missing = listed.copied().filter(|group| !logs.contains_key(group)).collect();
+        let missing = listed.copied().filter(|group| logs.get(group).is_none_or(|log| LogLoss::of_log(log).is_some())).collect();
         let stopped = host.groups.take_awaiting(&missing);
         self.repeat_replacements();
         for group in stopped {

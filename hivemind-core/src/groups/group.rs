@@ -14,6 +14,7 @@ use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
+use crate::raft::LogLoss;
 use crate::raft::message_validation::is_from_leader;
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
@@ -181,8 +182,20 @@ impl Group {
         }
         match unreadable {
             Some(error) => self.fail_as(FailureKind::AwaitsLog, error),
-            None => self.fail_as(FailureKind::LogLost { leader_heard_at: None }, "its log on this node is damaged or missing".into()),
+            None => self.give_up_log(),
         }
+    }
+
+    fn give_up_log(&mut self) {
+        self.fail_as(FailureKind::LogLost { leader_heard_at: None }, "its log on this node is damaged or missing".into());
+    }
+
+    /// The problem of a voter that waits for the entries that its disk has lost.
+    pub(super) fn loss_problem(&self) -> Option<String> {
+        self.replica.status.loss?;
+        let name = &self.name;
+        let command = if self.id.is_created_region() { format!("hivemind region recover {name}") } else { "hivemind recover".to_owned() };
+        Some(LogLoss::problem(&self.title(), &command))
     }
 
     /// Calls the replica at once.
@@ -237,6 +250,12 @@ impl Group {
         }
         let incoming = message.checked()?;
         let Some(message) = self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))? else { return Ok(()) };
+        // Until the others have a leader, the rest of such a log may be the best copy for a recovery.
+        if self.replica.status.loss.is_some_and(LogLoss::is_unbounded)
+            && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))
+        {
+            self.give_up_log();
+        }
         if let Some(Failure { kind: FailureKind::LogLost { leader_heard_at }, .. }) = &mut self.failure
             && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))
         {
@@ -316,6 +335,7 @@ impl Group {
             ReplicaOutput::Invalid(from, rule) => self.outputs.push_back(GroupsOutput::Invalid { from, rule }),
             ReplicaOutput::LeaderElected => self.serve(|requests, place| requests.on_leader_elected(place, ctx)),
             ReplicaOutput::EntriesForgotten => self.outputs.push_back(GroupsOutput::EntriesForgotten),
+            ReplicaOutput::OtherHistory => self.outputs.push_back(GroupsOutput::OtherHistory),
             ReplicaOutput::UnknownData(data) => self.fail(data.to_string()),
             ReplicaOutput::Answer { asker, answer } => self.serve(|requests, place| requests.answer(asker, answer, place, ctx)),
             ReplicaOutput::Unanswered { request, query } => self.requests.ask_others(request, query, ctx),

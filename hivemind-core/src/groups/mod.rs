@@ -98,6 +98,8 @@ pub(crate) enum GroupsOutput {
     Outcome { request: RequestId, outcome: GroupOutcome },
     /// A group has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
     EntriesForgotten,
+    /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
+    OtherHistory,
     /// The answer to a read of the driver. If it is confirmed, the data on this node is up to date for the read.
     Read { request: RequestId, is_confirmed: bool },
     /// The answer to a query of the driver. `None`: no voter could answer.
@@ -304,6 +306,11 @@ impl Groups {
     /// Handles the durability of all writes of a group up to `number`.
     pub(crate) fn handle_persisted(&mut self, id: GroupId, number: u64) {
         self.handle(id, ReplicaInput::Persisted { number });
+    }
+
+    /// Lets a group write its log and its snapshot again, because their files are damaged.
+    pub(crate) fn rewrite_log(&mut self, id: GroupId) {
+        self.handle(id, ReplicaInput::RewriteLog);
     }
 
     /// Stops a group on this node until its next start.

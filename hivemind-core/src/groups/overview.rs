@@ -151,7 +151,7 @@ impl<'a> Overview<'a> {
 
     /// What the repairs and transfers of this node wait for.
     pub(crate) fn copy_problems(self) -> impl Iterator<Item = String> {
-        self.groups.values().filter_map(|group| group.replica.status.copy_problem.clone())
+        self.groups.values().filter_map(|group| group.replica.status.copy_problem.clone().or_else(|| group.loss_problem()))
     }
 
     /// The runs in this node's copy of a region. `None` without a copy.

@@ -22,7 +22,7 @@ use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupRequest};
 use crate::node_message::EncodedPeerMessage;
 use crate::raft::configuration::Configuration;
-use crate::raft::{LogEnd, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
+use crate::raft::{LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
@@ -53,6 +53,8 @@ pub(super) enum ReplicaInput {
     Inquiry(Inquiry),
     ReadIndex(ProposalId),
     RequestTimer,
+    /// The files of the log or of the snapshot are damaged.
+    RewriteLog,
     /// As the leader, let this voter lead, if it can.
     TransferLeadership {
         target: NodeId,
@@ -130,6 +132,8 @@ pub(super) struct ReplicaStatus {
     pub(super) runs: Option<RunTable>,
     /// See [`RaftGroup::is_stalled`].
     pub(super) is_stalled: bool,
+    /// See [`RaftGroup::loss`].
+    pub(super) loss: Option<LogLoss>,
     pub(super) repair_counts: RepairCounts,
     /// Whether the copy has damage besides the records that no voter can read, as of the last tick.
     pub(super) is_in_repair: bool,
@@ -193,6 +197,8 @@ pub(super) enum ReplicaOutput {
     Differs(LogEnd, Box<dyn FrozenCopy>),
     /// The replica has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
     EntriesForgotten,
+    /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
+    OtherHistory,
     /// A newer version wrote the next entry or snapshot. The replica must stop until the node is upgraded.
     UnknownData(UnknownData),
 }

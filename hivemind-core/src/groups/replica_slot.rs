@@ -437,6 +437,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             },
             ReplicaInput::Tick { raft_members, spare, name } => {
                 repairs::choose_checksums(group, &self.admission.rules, ctx);
+                if group.loss().is_some() && raft_members.keys().eq([&group.node()]) {
+                    group.continue_after_loss(|state| state.begin_generation(1), ctx);
+                }
                 group.handle_tick_timer(ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
                 group.set_room_of_others(self.disk_room.least(ctx.now.time));
@@ -457,6 +460,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
             ReplicaInput::TransferLeadership { target } => leader_moves::transfer(group, target, ctx),
             ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
+            ReplicaInput::RewriteLog => group.rewrite_log(ctx.now.time),
             ReplicaInput::Persisted { number } => group.handle_persisted(number, ctx),
             ReplicaInput::Unreachable { node } => group.handle_unreachable(node),
             ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),
@@ -496,6 +500,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     GroupOutput::Outcome { id, outcome } => self.outputs.push_back(ReplicaOutput::Outcome { id, outcome }),
                     GroupOutput::ReadIndex { id, index } => self.outputs.push_back(ReplicaOutput::ReadIndex { id, index }),
                     GroupOutput::EntriesForgotten => self.outputs.push_back(ReplicaOutput::EntriesForgotten),
+                    GroupOutput::OtherHistory => self.outputs.push_back(ReplicaOutput::OtherHistory),
                     GroupOutput::UnknownData(data) => self.outputs.push_back(ReplicaOutput::UnknownData(data)),
                     GroupOutput::LeaderChanged { leader: Some(_), term: _ } => self.outputs.push_back(ReplicaOutput::LeaderElected),
                     GroupOutput::Applied { commands: _, events } => self.changes.extend(events),
@@ -531,6 +536,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             needed_voters: state.map(|_| group.needed_voters()),
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
             is_stalled: group.is_stalled(),
+            loss: group.loss(),
             repair_counts: group.repair_counts,
             is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
             progress: self.progress(),

@@ -43,7 +43,7 @@ pub(crate) enum AfterWrite {
     /// The control plane's log of a new generation is on disk. The request is answered then.
     GenerationBegun {
         log: Box<RecoveredRaftLog>,
-        request: RequestId,
+        request: Option<RequestId>,
     },
     /// The logs with which the other Raft groups continue in a new generation are on disk.
     GroupsContinueAlone,
@@ -119,7 +119,7 @@ impl EffectQueue {
             matches!(after, AfterWrite::BecomeLearner { .. } | AfterWrite::GenerationBegun { .. } | AfterWrite::GroupsContinueAlone)
         };
         for (_, after) in self.after.extract_if(.., starts_raft) {
-            if let AfterWrite::GenerationBegun { request, .. } = after {
+            if let AfterWrite::GenerationBegun { request: Some(request), .. } = after {
                 self.effects.push_back(Effect::Reply { request, reply: Reply::Recovered(Err(RecoveryError::Outdated)) });
             }
         }

@@ -259,6 +259,7 @@ impl Machine {
             MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
+            MachineInput::LogsChecked { damaged } => self.on_logs_checked(&damaged),
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
             MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),

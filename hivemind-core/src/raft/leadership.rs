@@ -51,9 +51,12 @@ impl<S: StateMachine> RaftGroup<S> {
         (!self.is_leader()).then_some(self.contacts.leader_heard_at)
     }
 
-    /// Whether this node has had recent contact with a majority of the voters.
+    /// Whether this node has had recent contact with a majority of the voters. It counts itself only with a whole log.
     pub(crate) fn has_quorum(&self, ctx: &Context<'_>) -> bool {
-        let reachable = self.reachable_nodes(ctx);
+        let mut reachable = self.reachable_nodes(ctx);
+        if self.loss().is_some() {
+            reachable.remove(&self.node);
+        }
         self.state.as_ref().is_some_and(|state| state.configuration().has_quorum(&reachable))
     }
 

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use super::raft_node::StepResult;
-use super::{GroupOutput, RaftGroup, StateMachine, commit_notice, message_validation};
+use super::{GroupOutput, LogLoss, RaftGroup, StateMachine, commit_notice, message_validation};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId, ProposalId};
@@ -49,6 +49,8 @@ impl<S: StateMachine> RaftGroup<S> {
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
         match message {
+            // This node may have forgotten a term, so it cannot tell a deposed leader from the current one.
+            GroupMessage::Raft(_) | GroupMessage::SnapshotChunk(_) if self.loss().is_some_and(LogLoss::is_unbounded) => Ok(()),
             GroupMessage::Raft(bytes) => self.handle_raft(from, &bytes, ctx),
             GroupMessage::Forward(proposal) => self.handle_forward(from, proposal, ctx),
             GroupMessage::Outcome { id, outcome } => self.handle_outcome(from, id, outcome, ctx),
@@ -90,8 +92,9 @@ impl<S: StateMachine> RaftGroup<S> {
         match stepped {
             StepResult::Handled => self.contacts.record(from, self.raft.leader(), ctx.now.time),
             StepResult::Ignored => {}
-            StepResult::EntriesForgotten if ctx.settings.has_bug(InjectedBug::ForgetfulVoterStays) => {}
+            StepResult::EntriesForgotten | StepResult::OtherHistory if ctx.settings.has_bug(InjectedBug::ForgetfulVoterStays) => {}
             StepResult::EntriesForgotten => self.outputs.push_back(GroupOutput::EntriesForgotten),
+            StepResult::OtherHistory => self.outputs.push_back(GroupOutput::OtherHistory),
         }
         Ok(())
     }

@@ -20,6 +20,7 @@
 //! | is a voter or learner | yes | yes | as a voter |
 //! | is stalled at unreadable data (`backlog`) | yes | no | as a voter |
 //! | differs from the majority (`difference`) | yes | until one may depend on that | as a voter |
+//! | has lost entries (`log_loss`) | yes, but votes only for a log that has them | yes | no |
 //! | was removed (`members`) | yes | yes | no |
 //! | has stopped at data of a newer version | no | no | no |
 //!
@@ -47,6 +48,7 @@ mod forwarders;
 mod leadership;
 mod log_clock;
 pub(crate) mod log_entry;
+pub(crate) mod log_loss;
 mod log_tail;
 mod members;
 pub(crate) mod message_validation;
@@ -85,6 +87,7 @@ pub(crate) use difference::DifferingState;
 use forwarders::Forwarders;
 pub use hivemind_types::error::SnapshotError;
 use log_clock::LogClock;
+pub(crate) use log_loss::LogLoss;
 use log_tail::LogTail;
 use members::Members;
 pub(crate) use output::GroupOutput;
@@ -274,6 +277,11 @@ impl<S: StateMachine> RaftGroup<S> {
 
     pub(crate) fn log_tail(&self) -> LogTail<'_, S> {
         LogTail { raft: &self.raft, state: self.state.as_ref() }
+    }
+
+    /// What the disk of this voter or learner has lost, until it has the entries again.
+    pub(crate) fn loss(&self) -> Option<LogLoss> {
+        self.raft.loss().filter(|loss| loss.is_unbounded() || !self.members.is_removed)
     }
 
     /// The id of this node.

@@ -32,6 +32,8 @@ pub(crate) enum GroupOutput<S: StateMachine> {
     /// This node has forgotten entries that it acknowledged: its disk was replaced by an old copy. It may have forgotten votes too, so it
     /// must never act under its id again.
     EntriesForgotten,
+    /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
+    OtherHistory,
     /// The group stopped on this node, because a newer version wrote its next entry or snapshot. Stop the node. It continues
     /// from its log after an upgrade.
     UnknownData(UnknownData),

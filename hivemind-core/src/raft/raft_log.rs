@@ -231,6 +231,15 @@ impl RaftLog {
         writes
     }
 
+    /// The writes that store the snapshot once more, and remove all entries that it covers from the disk. Empty if it is released.
+    pub(super) fn write_snapshot_again(&mut self) -> Vec<RaftWrite> {
+        if self.is_snapshot_released() {
+            return Vec::new();
+        }
+        self.before_on_disk = self.snapshot_index();
+        vec![snapshot_write(&self.snapshot), RaftWrite::Compact { below: self.before_on_disk + 1 }]
+    }
+
     /// Removes entries that the snapshot covers only from the disk.
     pub(super) fn compact_disk(&mut self, below: u64) -> Option<RaftWrite> {
         if below <= self.before_on_disk + 1 {

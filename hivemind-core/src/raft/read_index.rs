@@ -91,9 +91,11 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.is_in_group(from) {
             return Err("an answer to a read from a node that is not a voter");
         }
+        // The index is that of an entry of the leader. If this node has committed another one there, it must not answer.
+        let is_of_other_leader = raft_index <= self.raft.commit_index() && !self.raft.shares_history_with_leader();
         if id.node != self.node {
             self.send(id.node, Channel::Ordered, GroupMessage::ReadIndexResponse { id, index, raft_index }, ctx);
-        } else if index.is_some() && self.pending.reads.contains_key(&id) && !self.pending.is_confirmed(id) {
+        } else if index.is_some() && !is_of_other_leader && self.pending.reads.contains_key(&id) && !self.pending.is_confirmed(id) {
             // A repeated read may get several answers.
             self.pending.confirm(id, raft_index);
             self.answer_confirmed_reads(ctx);

@@ -265,6 +265,18 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
+    /// Writes the snapshot again and erases the entries before it, because their files are damaged.
+    pub(crate) fn rewrite_log(&mut self, now: Time) {
+        // A large state gets a new entry for its next snapshot. A small one still has its snapshot in memory.
+        if S::HAS_LARGE_STATE || self.raft.applied_index() != self.raft.snapshot_index() {
+            self.renewal.is_due = true;
+            self.renewal.erases_log = true;
+        } else if self.state.is_some() {
+            let (number, writes) = self.raft.store_snapshot_again(now);
+            self.persist(number, writes);
+        }
+    }
+
     /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it frees much room, or if it is the first
     /// one with files.
     fn tend_files(&mut self, ctx: &mut Context<'_>) {

@@ -6,7 +6,7 @@
 //! | took part before under its id | the log on its disk |
 //! | is new | an empty log. It does not vote before it has a snapshot |
 //!
-//! So no node votes with fewer entries than it has acknowledged.
+//! So no node votes with fewer entries than it has acknowledged, unless its disk has [lost some](super::log_loss).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use super::snapshots::Renewal;
 use super::{BOOTSTRAP_POSITION, RaftGroup, RecoverError, RepairCounts, StateMachine, encode_snapshot, recovery};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
-use crate::storage::{RaftSnapshot, RecoveredRaftLog};
+use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 
 /// Which group runs, and where its state may keep files.
 pub(crate) type Setup = (GroupId, Option<Arc<dyn Files>>);
@@ -49,13 +49,18 @@ pub(crate) fn log_of_snapshot<S: StateMachine>(state: S, (index, term): (u64, u6
     }
 }
 
+/// The same log in memory, and the writes that make it durable.
+fn new_log<S: StateMachine>(state: S, (index, term): (u64, u64)) -> (RaftLog, Vec<RaftWrite>) {
+    let snapshot = raft_log::snapshot_of(encode_snapshot(state, index), term);
+    let hard_state = HardState { term, commit: index, ..HardState::default() };
+    let writes = vec![raft_log::snapshot_write(&snapshot), raft_log::log_write(Some(&hard_state), &[])];
+    (RaftLog::new(hard_state, snapshot, (index, term), Vec::new()), writes)
+}
+
 impl<S: StateMachine> RaftGroup<S> {
     /// Bootstraps a group. All its voters start with the same state. A single one becomes the leader as soon as the state is durable.
     pub(crate) fn bootstrap(setup: Setup, node: NodeId, state: S, seed: u64, ctx: &mut Context<'_>) -> Self {
-        let snapshot = raft_log::snapshot_of(encode_snapshot(state.clone(), BOOTSTRAP_POSITION.0), BOOTSTRAP_POSITION.1);
-        let hard_state = HardState { term: BOOTSTRAP_POSITION.1, commit: BOOTSTRAP_POSITION.0, ..HardState::default() };
-        let writes = vec![raft_log::snapshot_write(&snapshot), raft_log::log_write(Some(&hard_state), &[])];
-        let log = RaftLog::new(hard_state, snapshot, BOOTSTRAP_POSITION, Vec::new());
+        let (log, writes) = new_log(state.clone(), BOOTSTRAP_POSITION);
         let mut group = RaftGroup::start(setup, node, log, Some(state), seed, ctx);
         let number = group.raft.persist(ctx.now.time);
         group.persist(number, writes);
@@ -143,6 +148,35 @@ impl<S: StateMachine> RaftGroup<S> {
             self.raft.campaign();
             self.process(ctx);
         }
+    }
+
+    /// Gives up the lost entries if this node is the only voter. `skip` must keep the state from using their numbers again.
+    pub(crate) fn continue_after_loss(&mut self, skip: impl FnOnce(S) -> S, ctx: &mut Context<'_>) {
+        let Some((loss, state)) = self.loss().zip(self.state.as_ref()) else { return };
+        if loss.changes_voters || self.raft.has_pending_writes() {
+            return;
+        }
+        let apply_rest = |state| self.log_tail().apply_to(state, |_, proposal| proposal, ctx.keys);
+        let Ok(state) = state.clone().continue_alone(apply_rest) else { return };
+        let configuration = state.configuration();
+        // A learner may have the entries.
+        if configuration.is_sole_voter(self.node) && configuration.learners.is_empty() {
+            self.replace_log(skip(state), ctx);
+            self.campaign_if_sole_voter(ctx);
+        }
+    }
+
+    /// Replaces all entries by a snapshot of `state`, in a new term.
+    fn replace_log(&mut self, state: S, ctx: &mut Context<'_>) {
+        let index = self.raft.last_index() + 1;
+        let term = self.raft.term() + 1;
+        let (log, mut writes) = new_log(state.clone(), (index, term));
+        writes.push(RaftWrite::Compact { below: index + 1 });
+        self.raft = RaftNode::new(self.id, self.node, log, ctx.rng.next(), ctx.settings);
+        self.backlog.entries.clear();
+        self.install_snapshot(state, index, ctx.now.time);
+        let number = self.raft.persist(ctx.now.time);
+        self.persist(number, writes);
     }
 
     /// The log with which this node continues from `state`. It replaces all entries on disk.

@@ -87,7 +87,7 @@ impl From<Output> for ControlOutput {
             Output::LeaderChanged { leader, term } => Self::LeaderChanged { leader, term },
             Output::Probe { suspect } => Self::Probe { suspect },
             Output::RemovedFromGroup => Self::RemovedFromGroup,
-            Output::EntriesForgotten => Self::EntriesForgotten,
+            Output::EntriesForgotten | Output::OtherHistory => Self::EntriesForgotten,
             Output::UnknownData(data) => Self::UnknownData(data),
         }
     }

@@ -56,11 +56,11 @@ pub(crate) fn restart_without(net: &mut Network, name: &str, group: GroupId) {
     net.restart(name);
 }
 
-fn revision(net: &Network, at: &str, group: GroupId) -> Option<u64> {
+pub(crate) fn revision(net: &Network, at: &str, group: GroupId) -> Option<u64> {
     net.machine(at).group_data::<Region>(group).map(|region| region.revision().0)
 }
 
-fn storage_problem(net: &Network, at: &str) -> Option<String> {
+pub(crate) fn storage_problem(net: &Network, at: &str) -> Option<String> {
     let mut findings = net.machine(at).status().problems.into_iter().map(|problem| problem.finding);
     findings.find(|finding| finding.kind == ProblemKind::Storage).map(|finding| finding.message)
 }

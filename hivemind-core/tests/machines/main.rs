@@ -26,6 +26,7 @@ mod leave_requests;
 mod local_sessions;
 mod log_failures;
 mod lost_disk;
+mod lost_entries;
 mod memory_disk;
 mod nat;
 mod network;

@@ -97,4 +97,6 @@ pub enum InjectedBug {
     ReturningHostForgotten,
     /// S16: the roles do not learn that a port has another result.
     PortResultsIgnored,
+    /// S8: a voter ignores the evidence that its disk has lost entries, and elects a leader that lacks them.
+    LostEntriesIgnored,
 }

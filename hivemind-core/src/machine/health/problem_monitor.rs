@@ -81,6 +81,8 @@ fn count_of<'a>(omitted: impl ExactSizeIterator<Item = &'a Problem>, place: &str
 pub(crate) struct ProblemMonitor {
     /// What the driver found.
     pub(crate) driver_findings: Vec<Finding>,
+    /// Whether its last check has found damage in a Raft log or snapshot.
+    pub(crate) has_damaged_logs: bool,
     /// The last time when a node said that the cluster was recovered, without the required signature, and the host that would be the only voter.
     unconfirmed_recovery: Option<(Time, String)>,
     /// Members that did not answer a ping or an attempt to connect, and sent nothing since then.

@@ -99,6 +99,7 @@ impl Machine {
             add(ProblemKind::NotAMember, message);
         }
         self.copies.lost_copy_problem(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Storage, message));
+        self.damaged_log_problems().into_iter().for_each(|message| add(ProblemKind::Storage, message));
         let damaged_copy = self.copies.damaged_file_problem();
         self.groups.overview().copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
         self.groups.failures().log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));

@@ -1,6 +1,6 @@
 //! The inputs of a machine: everything that can happen to a node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -99,6 +99,12 @@ pub enum MachineInput {
         after: WriteId,
         /// The log of each group, or why they still cannot be used. All of it is durable: what followed the last good sync was written again.
         logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>,
+    },
+    /// The driver has read the Raft logs and snapshots of the running node. It repeats that until it finds no damage.
+    #[doc(hidden)]
+    LogsChecked {
+        /// The groups with a damaged file.
+        damaged: BTreeSet<GroupId>,
     },
     /// The driver has got more of a source of the view. The machine waits only for the sources that the first inputs name.
     #[doc(hidden)]

@@ -426,6 +426,7 @@ impl Machine {
             }
         }
         self.with_copies(RegionCopies::finish_copy_repair);
+        self.continue_after_lost_entries();
         self.timers.set(self.now.time + self.settings.control.leader_heartbeat_interval, Timer::CheckCondition { round });
     }
 

@@ -301,7 +301,7 @@ impl Machine {
             return;
         }
         let was_voter = self.identity.as_ref().is_some_and(|identity| identity.was_voter() && !identity.node.is_none());
-        let raft_log = self.copies.take_control_log().filter(|_| was_voter);
+        let raft_log = self.copies.take_control_log().filter(|log| was_voter && self.can_use_control_log(log));
         if was_voter && raft_log.is_none() {
             self.with_copies(|copies, host| copies.on_control_log_lost(&host.view()));
             self.recover_installed_groups();

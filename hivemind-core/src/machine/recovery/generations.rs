@@ -102,7 +102,7 @@ impl Machine {
             return self.effects.reply(request, Reply::Recovered(Ok(())));
         }
         let started = if signed.recovery.voter == self.keys.public() {
-            self.begin_generation(request, signed)
+            self.begin_generation(Some(request), signed)
         } else {
             self.follow_generation(&signed.recovery).map(|()| self.effects.reply(request, Reply::Recovered(Ok(()))))
         };
@@ -111,7 +111,8 @@ impl Machine {
         }
     }
 
-    fn begin_generation(&mut self, request: RequestId, signed: SignedRecovery) -> Result<(), RecoveryError> {
+    /// `request` is `None` if no operator has asked for it.
+    pub(super) fn begin_generation(&mut self, request: Option<RequestId>, signed: SignedRecovery) -> Result<(), RecoveryError> {
         let epoch = signed.recovery.epoch;
         if self.recovery_plan(epoch.generation.saturating_sub(1), epoch.recovery_number())? != signed.recovery {
             return Err(RecoveryError::Outdated);
@@ -138,7 +139,7 @@ impl Machine {
     }
 
     /// The new log of the control plane is durable. The node is the only voter from now on.
-    pub(crate) fn complete_recovery(&mut self, log: &RecoveredRaftLog, request: RequestId) {
+    pub(crate) fn complete_recovery(&mut self, log: &RecoveredRaftLog, request: Option<RequestId>) {
         self.phase = Phase::Starting;
         if !self.start_control_plane(log) {
             return;
@@ -146,7 +147,9 @@ impl Machine {
         self.continue_groups_alone();
         self.end_forwarded_joins();
         self.resume_as_voter();
-        self.effects.reply(request, Reply::Recovered(Ok(())));
+        if let Some(request) = request {
+            self.effects.reply(request, Reply::Recovered(Ok(())));
+        }
     }
 
     /// If the control plane of this voter has begun a new generation, the other Raft groups continue with this voter alone too. The

@@ -1,6 +1,7 @@
 //! Continues a cluster that has lost the majority of its voters: on a remaining voter, or from a backup.
 
 pub(super) mod backup;
+mod damaged_logs;
 mod generations;
 pub(super) mod operator_changes;
 pub(super) mod recovery_notice;

@@ -141,6 +141,7 @@ impl Machine {
             }
             GroupsOutput::ObsoleteFiles { group, files } => self.copies.discard_files(group, &files),
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
+            GroupsOutput::OtherHistory => self.abandon_other_history(),
             GroupsOutput::Outcome { request: DISPATCHER_REQUEST, outcome } => {
                 let is_committed = matches!(outcome, GroupOutcome::Applied { .. });
                 self.runs.dispatcher.handle_outcome(is_committed, &mut context!(self));
@@ -194,6 +195,7 @@ impl Machine {
             // The control plane keeps its log, because it must remember its vote.
             ControlPlaneOutput::RemovedFromGroup => self.update_condition(),
             ControlPlaneOutput::EntriesForgotten => self.abandon_forgetful_identity(),
+            ControlPlaneOutput::OtherHistory => self.abandon_other_history(),
             ControlPlaneOutput::UnknownData(data) => self.halt(HaltReason::UnknownData(data)),
         }
     }

@@ -9,6 +9,7 @@
 //! last step. So a crash cannot take back what another node has heard. A leader may send entries while it writes them, because raft-rs
 //! counts its own copy only when that is durable.
 
+mod lost_entries;
 mod snapshots;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -25,11 +26,13 @@ pub(super) use self::snapshots::{ChunkError, Offer, Received};
 use super::configuration::VotingChange;
 use super::flow_control::BulkAppends;
 use super::log_entry::{self, EntryContent};
+use super::log_loss::LogLoss;
 use super::message_validation::{self, Receiver};
 use super::raft_log::{self, EarlyEntry, RaftLog};
 use super::snapshot_transfer::{SnapshotReceiver, SnapshotSender};
 use super::{StateMachine, config, flow_control};
 use crate::ids::{GroupId, NodeId, ProposalId};
+use crate::injected_bug::InjectedBug;
 use crate::message::SnapshotChunk;
 use crate::rng::split_mix;
 use crate::settings::Settings;
@@ -105,6 +108,8 @@ pub(super) enum StepResult {
     Ignored,
     /// It proves that this node has forgotten entries that it acknowledged.
     EntriesForgotten,
+    /// It proves that the leader lacks entries that this node has committed.
+    OtherHistory,
 }
 
 /// The Raft protocol state of one node.
@@ -123,6 +128,8 @@ pub(super) struct RaftNode<S> {
     durable_term: u64,
     /// The last hard state that was returned for writing.
     written: HardState,
+    /// Set until the log has the entries again that its disk has lost.
+    loss: Option<LogLoss>,
     /// The number of ticks for which a newer commit index has waited for a write.
     idle_ticks: u32,
     applied_index: u64,
@@ -141,9 +148,12 @@ pub(super) struct RaftNode<S> {
 }
 
 impl<S: StateMachine> RaftNode<S> {
-    pub(super) fn new(group: GroupId, id: NodeId, log: RaftLog, seed: u64, settings: &Settings) -> Self {
+    pub(super) fn new(group: GroupId, id: NodeId, mut log: RaftLog, seed: u64, settings: &Settings) -> Self {
         let applied_index = log.snapshot_index();
-        let written = log.hard_state().clone();
+        let loss = if settings.has_bug(InjectedBug::LostEntriesIgnored) { None } else { LogLoss::of(log.hard_state()) };
+        let HardState { term, vote, commit, .. } = *log.hard_state();
+        let written = HardState { term, vote, commit, ..HardState::default() };
+        log.set_hard_state(written.clone());
         let config = config::config(id, settings, applied_index);
         let raft =
             RawNode::new(&config, log, &Logger::root(Discard, o!())).expect("the configuration is valid, and a recovered log was checked");
@@ -159,6 +169,7 @@ impl<S: StateMachine> RaftNode<S> {
             next_number: 1,
             durable_term: written.term,
             written,
+            loss,
             idle_ticks: 0,
             applied_index,
             tick: settings.raft.tick,
@@ -176,6 +187,7 @@ impl<S: StateMachine> RaftNode<S> {
         assert!(self.applied_index <= self.commit_index(), "only committed entries are applied");
         assert!(self.durable_term <= self.written.term, "a term is written before it is durable");
         assert!(self.written.term <= self.term(), "the term never falls");
+        assert!(self.loss.is_none() || self.raft.raft.state == StateRole::Follower, "a node that lacks entries only follows");
         if self.pending_writes.is_empty() {
             assert_eq!(self.durable_term, self.written.term, "a new term has a pending write until it is durable");
             assert!(self.snapshot_index() <= self.applied_index, "a durable snapshot is installed");
@@ -290,6 +302,10 @@ impl<S: StateMachine> RaftNode<S> {
         Progress { matched: self.matched(node), received: self.outgoing_snapshots.get(&node).map_or(0, |sender| sender.requested_offset) }
     }
 
+    pub(super) fn has_pending_writes(&self) -> bool {
+        !self.pending_writes.is_empty()
+    }
+
     fn is_writing_log(&self) -> bool {
         self.pending_writes.iter().any(|write| write.has_log_entries)
     }
@@ -309,6 +325,9 @@ impl<S: StateMachine> RaftNode<S> {
         // therefore starts no elections.
         if !self.is_leader() && self.is_writing_log() {
             return;
+        }
+        if self.loss.is_some() {
+            return self.tick_without_campaign();
         }
         self.set_election_timeout();
         self.raft.tick();
@@ -364,7 +383,7 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Starts an election immediately. Used by a node that is the only voter.
     pub(super) fn campaign(&mut self) {
-        if !self.is_writing_log() {
+        if !self.is_writing_log() && self.loss.is_none() {
             // Fails if a committed configuration change is not applied yet. The next timeout tries again.
             let _refused = self.raft.campaign();
             self.track_role();
@@ -387,11 +406,22 @@ impl<S: StateMachine> RaftNode<S> {
         if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index) {
             return Ok(StepResult::EntriesForgotten);
         }
+        if self.contradicts_commit(&message) {
+            return Ok(StepResult::OtherHistory);
+        }
+        self.end_loss_if_partner_is_whole(&message);
+        if self.endangers_lost_entries(&message) {
+            return Ok(StepResult::Ignored);
+        }
+        let last_sent = (message.get_msg_type() == MessageType::MsgAppend).then(|| message.index + message.entries.len() as u64);
         // If further entries are on their way, the followers learn of this commit with the next entries, or with the commit of the last one.
         self.raft.skip_bcast_commit(expects_entries || (S::HAS_LARGE_STATE && message.index < receiver.last_index));
         let stepped =
             flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
         self.raft.skip_bcast_commit(false);
+        if let Some(last_sent) = last_sent {
+            self.limit_acknowledgement(last_sent);
+        }
         self.track_role();
         Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
     }
@@ -567,10 +597,13 @@ impl<S: StateMachine> RaftNode<S> {
         store.append(&entries);
         store.set_hard_state(hard_state.clone());
         let voted = (hard_state.term, hard_state.vote) != (self.written.term, self.written.vote);
-        if voted || !entries.is_empty() || snapshot.is_some() {
-            let changed = Some(&hard_state).filter(|state| **state != self.written);
-            writes.push(raft_log::log_write(changed, &entries));
+        let has_grown = !entries.is_empty() || snapshot.is_some();
+        if voted || has_grown {
+            let is_refilled = has_grown && self.end_loss_if_refilled();
+            let has_changed = is_refilled || hard_state != self.written;
             self.written = hard_state;
+            let changed = has_changed.then(|| self.hard_state_for_disk());
+            writes.push(raft_log::log_write(changed.as_ref(), &entries));
             self.idle_ticks = 0;
         }
         (writes, snapshot)
@@ -587,7 +620,7 @@ impl<S: StateMachine> RaftNode<S> {
             return None;
         }
         self.written = hard_state.clone();
-        Some((self.persist(now), vec![raft_log::log_write(Some(&self.written), &[])]))
+        Some((self.persist(now), vec![raft_log::log_write(Some(&self.hard_state_for_disk()), &[])]))
     }
 
     /// Registers writes that do not come from raft-rs, and returns their number.

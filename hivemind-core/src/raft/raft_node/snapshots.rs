@@ -254,6 +254,11 @@ impl<S: StateMachine> RaftNode<S> {
         (self.persist(now), writes)
     }
 
+    /// See [`RaftLog::write_snapshot_again`](crate::raft::raft_log::RaftLog::write_snapshot_again).
+    pub(in crate::raft) fn store_snapshot_again(&mut self, now: Time) -> (u64, Vec<RaftWrite>) {
+        (self.persist(now), self.raft.mut_store().write_snapshot_again())
+    }
+
     /// Starts to send a snapshot. Returns its first chunk.
     pub(super) fn start_snapshot_transfer(&mut self, to: NodeId, mut message: Message, now: Time) -> SnapshotChunk {
         let digest = self.raft.store().digest_of(message.get_snapshot());

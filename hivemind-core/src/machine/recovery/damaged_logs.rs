@@ -1,0 +1,71 @@
+//! Reacts to damage in the Raft logs and snapshots of this node. `raft/log_loss.rs` has the rules for its votes.
+
+use std::collections::BTreeSet;
+
+use crate::context::Report;
+use crate::ids::GroupId;
+use crate::machine::{Machine, Phase};
+use crate::raft::LogLoss;
+use crate::storage::RecoveredRaftLog;
+use crate::wire::recovery::SignedRecovery;
+
+impl Machine {
+    /// The groups still have all their data in memory. So new snapshots replace the damaged files.
+    pub(crate) fn on_logs_checked(&mut self, damaged: &BTreeSet<GroupId>) {
+        self.problems.has_damaged_logs = !damaged.is_empty();
+        for &group in damaged {
+            if group != GroupId::CONTROL {
+                self.groups.rewrite_log(group);
+            } else if let Some(control) = &mut self.control {
+                control.rewrite_log(&mut context!(self));
+            }
+        }
+    }
+
+    /// Whether the control plane can start with a log. If the extent of a loss is unknown, a voter needs a new id from the others.
+    pub(crate) fn can_use_control_log(&self, log: &RecoveredRaftLog) -> bool {
+        let Some(identity) = &self.identity else { return false };
+        let is_sole_voter = self.event_log.as_ref().is_some_and(|events| events.cluster_state().voters().eq([identity.node]));
+        is_sole_voter || !LogLoss::of_log(log).is_some_and(LogLoss::is_unbounded)
+    }
+
+    /// Recovers a cluster whose only member has lost entries of the control plane. Other members would have applied the lost events, and
+    /// follow a new generation only with the consent of an operator.
+    pub(crate) fn continue_after_lost_entries(&mut self) {
+        let Some(loss) = self.control.as_ref().and_then(|control| control.loss()) else { return };
+        let is_only_member = self.event_log.as_ref().is_some_and(|log| log.cluster_state().member_ids().len() == 1);
+        // A recovery would replace a lost region with an empty one.
+        if !is_only_member || loss.changes_voters || self.groups.failures().has_failed() {
+            return;
+        }
+        if let Ok(recovery) = self.recovery_plan(0, 0) {
+            let _repeated_at_next_check = self.begin_generation(None, SignedRecovery { recovery, signature: None });
+        }
+    }
+
+    /// Raft cannot take back a commit, so this node needs a new id to follow the others. Their disks may have lost changes of any region.
+    pub(crate) fn abandon_other_history(&mut self) {
+        if self.phase == Phase::Joining {
+            return;
+        }
+        let report = Report::Phase("the other voters have lost changes that this voter has; it joins again under a new id".into());
+        self.out.reports.push_back(report);
+        self.rejoin();
+    }
+
+    /// Each region reports its own lost entries.
+    pub(crate) fn damaged_log_problems(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        if self.problems.has_damaged_logs {
+            problems.push(
+                "a Raft log or snapshot of this host is damaged. The host writes it again from its memory: keep the daemon running until this \
+                 problem ends, and check the disk"
+                    .to_owned(),
+            );
+        }
+        if self.control.as_ref().is_some_and(|control| control.loss().is_some()) {
+            problems.push(LogLoss::problem("the control plane", "hivemind recover"));
+        }
+        problems
+    }
+}
