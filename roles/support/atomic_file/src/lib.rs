@@ -1,5 +1,6 @@
 //! Reads small files, and replaces and removes files durably. All functions block, and return the errors of the operating system.
 
+mod descriptors;
 mod read;
 mod replace;
 mod rewrite;
@@ -7,3 +8,9 @@ mod rewrite;
 pub use read::{read, read_text};
 pub use replace::{Replacement, TEMPORARY_SUFFIX, remove, replace, replace_with_mode, replace_with_parts, sync_folder, sync_parent};
 pub use rewrite::{Rewrite, follow_links, hidden_neighbor, rewrite, rewrite_advice};
+
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::descriptors::{lacks_descriptor, open_patiently};
+}

@@ -8,6 +8,8 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use crate::descriptors::open_patiently;
+
 /// Suffix of the temporary file of a replacement. A crash can leave such a file behind; its content is incomplete.
 pub const TEMPORARY_SUFFIX: &str = ".tmp";
 
@@ -54,7 +56,7 @@ impl Replacement {
             }
             Err(_) => {}
         }
-        let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(temporary)?;
+        let file = open_patiently(|| OpenOptions::new().write(true).create_new(true).mode(0o600).open(temporary))?;
         Ok(Replacement { path: path.to_owned(), file, temporary: TemporaryPath { path: temporary.to_owned(), is_renamed: false } })
     }
 
@@ -104,7 +106,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 /// Makes the creations, renames and removals inside `folder` durable.
 pub fn sync_folder(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
+    open_patiently(|| File::open(folder))?.sync_all()
 }
 
 /// Makes the creation, rename or removal of `path` durable.
