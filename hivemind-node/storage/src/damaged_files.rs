@@ -7,9 +7,12 @@ use std::{fs, io};
 use hivemind_atomic_file as atomic_file;
 
 use super::error::OpenError;
+use super::raft_folders::RaftFolders;
 use super::{data_folder, record_files};
 
 const FOLDER: &str = "damaged";
+/// The file next to a damaged log that names the lost entries.
+const LOST: &str = "lost";
 
 /// Moves those of `paths` that exist, in their order, to a new folder below `damaged`. `why` describes the damage.
 ///
@@ -22,22 +25,60 @@ pub(super) fn set_aside(data_folder: &Path, paths: &[PathBuf], why: &str) -> Res
     }
     let parent = data_folder.join(FOLDER);
     let target = create_unique_folder(&parent).map_err(|error| OpenError::io(&parent, error))?;
-    // The machine deletes the files that no snapshot names any more.
-    let records = data_folder.join(record_files::FOLDER);
-    if existing.iter().any(|path| path.starts_with(data_folder.join("groups"))) && records.exists() {
-        for name in data_folder::file_names(&records)? {
-            if let Err(error) = fs::hard_link(records.join(&name), target.join(&name)) {
-                tracing::warn!(file = name, %error, "cannot keep a file of records with the damaged Raft data");
-            }
-        }
+    if existing.iter().any(|path| path.starts_with(data_folder.join("groups"))) {
+        let records = data_folder.join(record_files::FOLDER);
+        link_files(&records, &target).map_err(|error| OpenError::io(&records, error))?;
     }
     for path in existing {
         let moved = target.join(path.file_name().expect("Raft data has a name"));
-        let synced = fs::rename(path, &moved).and_then(|()| atomic_file::sync_parent(&moved)).and_then(|()| atomic_file::sync_parent(path));
-        synced.map_err(|error| OpenError::io(path, error))?;
+        move_durably(path, &moved).map_err(|error| OpenError::io(path, error))?;
     }
-    tracing::error!(folder = %target.display(), "moved damaged Raft data aside: {why}");
+    report(&target, why);
     Ok(())
+}
+
+/// Moves a log that has lost entries to a new folder below `damaged`. Its snapshots stay in use, so that folder gets links to them.
+pub(super) fn set_log_aside(folders: &RaftFolders, lost: &str, why: &str) -> io::Result<()> {
+    let target = create_unique_folder(&folders.data_folder().join(FOLDER))?;
+    let kept = match folders {
+        RaftFolders::Control(_) => RaftFolders::Control(target.clone()),
+        RaftFolders::Others(data_folder) => {
+            link_files(&data_folder.join(record_files::FOLDER), &target)?;
+            data_folder::create_private(&target.join("groups"))?;
+            RaftFolders::Others(target.clone())
+        }
+    };
+    for group in folders.groups_with_snapshots() {
+        link_files(&folders.snapshots(group), &kept.snapshots(group))?;
+    }
+    atomic_file::replace(&target.join(LOST), format!("{lost}\n").as_bytes())?;
+    move_durably(&folders.log(), &kept.log())?;
+    report(&target, &format!("{why}; it has lost {lost}"));
+    Ok(())
+}
+
+/// Keeps the files of a folder with hard links, because the node deletes those that it does not need any more.
+fn link_files(from: &Path, to: &Path) -> io::Result<()> {
+    if !from.exists() {
+        return Ok(());
+    }
+    data_folder::create_private(to)?;
+    for name in data_folder::content_names(from)? {
+        if let Err(error) = fs::hard_link(from.join(&name), to.join(&name)) {
+            tracing::warn!(file = name, %error, "cannot keep a file of records with the damaged Raft data");
+        }
+    }
+    atomic_file::sync_folder(to)
+}
+
+fn move_durably(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    atomic_file::sync_parent(to)?;
+    atomic_file::sync_parent(from)
+}
+
+fn report(target: &Path, why: &str) {
+    tracing::error!(folder = %target.display(), "moved damaged Raft data aside: {why}");
 }
 
 #[expect(clippy::disallowed_methods, reason = "the name tells operators when the damage was found")]
@@ -55,10 +96,13 @@ fn create_unique_folder(parent: &Path) -> io::Result<PathBuf> {
 pub fn damaged_files_problem(data_folder: &Path) -> Option<String> {
     let parent = data_folder.join(FOLDER);
     let mut names = data_folder::file_names(&parent).ok()?;
+    let lost = names.iter().rev().find_map(|name| fs::read_to_string(parent.join(name).join(LOST)).ok());
+    let describe = |lost: String| format!("the disk has lost {}. These changes are gone, unless another voter has them. The ", lost.trim());
+    let loss = lost.map(describe).unwrap_or_default();
     let newest = parent.join(names.pop()?);
     let others = if names.is_empty() { String::new() } else { format!(", and earlier ones to {} more folders next to it", names.len()) };
     Some(format!(
-        "damaged files were moved to {}{others}; check the disk. When `hivemind voters` shows this host with all its copies again, move them out \
+        "{loss}damaged files were moved to {}{others}; check the disk. When `hivemind voters` shows this host with all its copies again, move them out \
          of the data folder to end this problem. If the new copies need their room, move them to another disk now",
         newest.display()
     ))

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use hivemind_atomic_file::internal::lacks_descriptor;
 use thiserror::Error;
 
 /// Why a data folder cannot be opened. No acknowledged data is changed.
@@ -213,6 +214,9 @@ impl WriteError {
         match source.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => WriteError::DiskFull { path },
             io::ErrorKind::ReadOnlyFilesystem => WriteError::ReadOnly { path },
+            _ if lacks_descriptor(&source) => {
+                WriteError::Io { path, source: io::Error::other("too many open files; raise LimitNOFILE of the service, or `ulimit -n`") }
+            }
             _ => WriteError::Io { path, source },
         }
     }

@@ -7,6 +7,8 @@
 //! - The folder is synced after each removal, so that files disappear in the order of their removal.
 //! - Files with rewritten old records are synced after every record, as the log is.
 //! - The header of each file is synced before the first record. So each file has at most one torn record.
+//!
+//! It notes each file and each record in the [receipt](super::log_receipt).
 
 use std::io::{self, Seek, SeekFrom, Write};
 use std::panic::{self, AssertUnwindSafe};
@@ -14,10 +16,12 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_atomic_file as atomic_file;
+use hivemind_atomic_file::internal::open_patiently;
+use raft_engine::Engine;
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 
-/// Suffix of the files to which raft-engine moves old records.
-pub(super) const REWRITE_SUFFIX: &str = ".rewrite";
+use super::log_files::{LogFile, Queue};
+use super::log_receipt::OpenReceipt;
 
 /// A small record gets zeros ahead of it for this many more of its size. The first write to a block changes the metadata of the file, so its
 /// sync needs further writes of the disk.
@@ -66,16 +70,24 @@ fn without_message(error: &io::Error) -> io::Error {
     error.raw_os_error().map_or_else(|| io::Error::from(error.kind()), io::Error::from_raw_os_error)
 }
 
+/// raft-engine on such a file system, and what that has seen.
+pub(super) struct OpenedEngine<F: FileSystem> {
+    pub(super) engine: Arc<Engine<FailStopFileSystem<F>>>,
+    pub(super) failure: FirstFailure,
+    pub(super) receipt: Arc<OpenReceipt>,
+}
+
 /// Wraps a file system, and refuses all operations after the first failure.
 #[derive(Debug)]
 pub(super) struct FailStopFileSystem<F> {
     inner: F,
     failure: FirstFailure,
+    receipt: Arc<OpenReceipt>,
 }
 
 impl<F> FailStopFileSystem<F> {
-    pub(super) fn new(inner: F) -> Self {
-        FailStopFileSystem { inner, failure: FirstFailure::default() }
+    pub(super) fn new(inner: F, receipt: Arc<OpenReceipt>) -> Self {
+        FailStopFileSystem { inner, failure: FirstFailure::default(), receipt }
     }
 
     /// Returns the handle that shows whether an operation has failed.
@@ -93,8 +105,15 @@ impl<F: FileSystem> FailStopFileSystem<F> {
     }
 
     fn wrap_handle(&self, path: &Path, inner: F::Handle) -> FailStopHandle<F::Handle> {
-        let syncs_every_record = path.to_string_lossy().ends_with(REWRITE_SUFFIX);
-        FailStopHandle { inner: Arc::new(inner), failure: self.failure.clone(), syncs_every_record }
+        let file = LogFile::at(path);
+        let syncs_every_record = file.is_some_and(|file| file.queue == Queue::Rewrite);
+        FailStopHandle {
+            inner: Arc::new(inner),
+            failure: self.failure.clone(),
+            file,
+            receipt: Arc::clone(&self.receipt),
+            syncs_every_record,
+        }
     }
 }
 
@@ -105,7 +124,9 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<Self::Handle> {
         self.failure.check()?;
-        let created = self.remember_failure(self.inner.create(&path))?;
+        let created = self.remember_failure(open_patiently(|| self.inner.create(&path)))?;
+        // The receipt must not name a file that a crash can remove.
+        self.remember_failure(atomic_file::sync_parent(path.as_ref()))?;
         Ok(self.wrap_handle(path.as_ref(), created))
     }
 
@@ -116,7 +137,14 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn delete<P: AsRef<Path>>(&self, path: P) -> io::Result<()> {
         self.failure.check()?;
-        self.remember_failure(self.inner.delete(&path))?;
+        if let Some(file) = LogFile::at(path.as_ref()) {
+            self.receipt.remove_file(file);
+        }
+        match self.inner.delete(&path) {
+            // The node has replaced a file that the disk had lost.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            result => self.remember_failure(result)?,
+        }
         self.remember_failure(atomic_file::sync_parent(path.as_ref()))
     }
 
@@ -139,6 +167,9 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 pub(super) struct FailStopHandle<H> {
     inner: Arc<H>,
     failure: FirstFailure,
+    /// `None` for a file without records.
+    file: Option<LogFile>,
+    receipt: Arc<OpenReceipt>,
     /// Whether each write is followed by an fsync.
     syncs_every_record: bool,
 }
@@ -198,6 +229,12 @@ impl<F: FileSystem> Write for FailStopWriter<F> {
         // raft-engine syncs the header of the first file only together with the first record.
         if is_header || handle.syncs_every_record {
             handle.sync()?;
+        }
+        match handle.file {
+            _ if handle.failure.get().is_some() => {}
+            Some(file) if is_header => handle.receipt.add_file(file),
+            Some(file) => handle.receipt.add_record(file, bytes),
+            None => {}
         }
         Ok(bytes.len())
     }

@@ -8,7 +8,8 @@ use hivemind_core::storage::{RecoveredRaftLog, Write};
 
 use super::data_folder::{DataFolder, has_room};
 use super::error::{OpenError, WriteError};
-use super::raft_store::{RaftFolders, RaftStore};
+use super::raft_folders::RaftFolders;
+use super::raft_store::RaftStore;
 use super::record_files::lock;
 use super::snapshot_files::LogOwner;
 
@@ -110,7 +111,7 @@ impl GroupLogs {
         logs.is_reopened = false;
         // A write to a store without a log would replace the files.
         logs.error.get_or_insert_with(|| "the logs are closed".into());
-        logs.store = RaftStore::without_log(folders.clone());
+        logs.store.replace(RaftStore::without_log(folders.clone()));
         let (mut store, mut found) = RaftStore::open(folders, logs.owner, &logs.expected).map_err(|error| error.cause())?;
         if logs.must_drop_installed {
             store.clear_all(|group| !group.is_created_region()).map_err(|error| error.cause())?;
@@ -121,7 +122,7 @@ impl GroupLogs {
         if !has_room(path, 0).map_err(|error| OpenError::io(path, error).cause())? {
             return Err(OpenError::DiskFull { path: path.to_path_buf() }.cause());
         }
-        logs.store = store;
+        logs.store.replace(store);
         logs.is_reopened = true;
         Ok(found)
     }

@@ -14,10 +14,17 @@ mod files_in_memory;
 mod group_logs;
 mod identity_file;
 pub mod legacy;
+mod log_check;
 mod log_cleaner;
+mod log_files;
+mod log_rebuild;
+mod log_receipt;
 mod log_repair;
+mod log_salvage;
+mod log_scan;
 mod newer_data;
 mod own_config_file;
+mod raft_folders;
 mod raft_log;
 mod raft_recovery;
 mod raft_store;
@@ -26,6 +33,7 @@ mod scramble;
 mod setup_marker;
 mod slot_files;
 mod snapshot_files;
+mod stored_entry;
 #[cfg(test)]
 mod tests;
 
@@ -55,8 +63,15 @@ use files_in_memory::FilesInMemory;
 use group_logs::Logs;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
-use raft_store::{RaftFolders, RaftStore};
+use raft_folders::RaftFolders;
+use raft_store::RaftStore;
 use snapshot_files::LogOwner;
+
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::log_check::LogCheck;
+}
 
 /// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the
 /// folder has no identity file yet.
@@ -93,7 +108,7 @@ impl Storage {
     /// Opens the data folder `dir`, creates what is missing, and reads the persisted state. `new_key` generates the node's private
     /// key as PKCS#8. It is called only if the data folder has no key yet.
     ///
-    /// Damaged Raft data is moved to the folder `damaged`, and counts as missing.
+    /// A damaged Raft log is rebuilt from what is left. If data is lost, the damaged files are moved to the folder `damaged`.
     ///
     /// # Errors
     /// [`OpenError`]. No acknowledged data is changed.
@@ -159,6 +174,15 @@ impl Storage {
         match &self.backend {
             Backend::Disk(disk) => Some(disk.groups.clone()),
             Backend::Memory { .. } => None,
+        }
+    }
+
+    /// The checks of the Raft logs. Not offered to programs.
+    #[doc(hidden)]
+    pub fn log_checks(&self) -> Vec<internal::LogCheck> {
+        match &self.backend {
+            Backend::Disk(disk) => vec![disk.control.check.clone(), disk.groups.with(|logs| logs.store.check.clone())],
+            Backend::Memory { .. } => Vec::new(),
         }
     }
 

@@ -11,18 +11,21 @@
 //! These steps lack raft-engine's guards against concurrent writes. The locks in [`Shared`] replace them.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
+use hivemind_atomic_file::internal::open_patiently;
 use raft_engine::Engine;
 use raft_engine::env::FileSystem;
 use raft_engine::internals::LogQueue;
 
 use super::data_folder::has_room;
-use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, catch_panic};
+use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, OpenedEngine, catch_panic};
+use super::log_receipt::OpenReceipt;
 use super::log_repair::NewestFile;
 use super::record_files::lock;
 
@@ -58,6 +61,7 @@ struct Shared<F: FileSystem> {
     dir: PathBuf,
     engine: Arc<Engine<FailStopFileSystem<F>>>,
     failure: FirstFailure,
+    receipt: Arc<OpenReceipt>,
     /// The size at which raft-engine begins a new file.
     file_bytes: u64,
     /// Held during a task, and during a write that [replaces](WriteKind::replaces). raft-engine could bring back what that write removes.
@@ -86,12 +90,13 @@ struct Tasks {
 
 impl<F: FileSystem + 'static> LogCleaner<F> {
     /// An erasure that was interrupted continues with the first [`LogCleaner::write`].
-    pub(super) fn new(dir: &Path, engine: Arc<Engine<FailStopFileSystem<F>>>, failure: FirstFailure, file_bytes: u64) -> io::Result<Self> {
+    pub(super) fn new(dir: &Path, opened: &OpenedEngine<F>, file_bytes: u64) -> io::Result<Self> {
         let announced = u64::from(dir.join(ERASURE_MARK).try_exists()?);
         let shared = Shared {
             dir: dir.to_path_buf(),
-            engine,
-            failure,
+            engine: Arc::clone(&opened.engine),
+            failure: opened.failure.clone(),
+            receipt: Arc::clone(&opened.receipt),
             file_bytes,
             cleaning: Mutex::default(),
             writing: Mutex::default(),
@@ -104,7 +109,7 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
     /// All that is removed after the next [`LogCleaner::write`] will leave the files, even if the process crashes.
     pub(super) fn announce_erasure(&self) -> io::Result<()> {
         lock(&self.shared.tasks).announced += 1;
-        fs::File::create(self.shared.dir.join(ERASURE_MARK))?;
+        open_patiently(|| fs::File::create(self.shared.dir.join(ERASURE_MARK)))?;
         atomic_file::sync_folder(&self.shared.dir)
     }
 
@@ -156,6 +161,7 @@ impl<F: FileSystem> Shared<F> {
             delay = ERASURE_DELAY;
             if let Err(error) = result {
                 tracing::warn!(folder = %self.dir.display(), %error, "cannot delete old entries of a Raft log; trying again later");
+                self.receipt.is_suspect.store(true, Ordering::Relaxed);
                 delay = RETRY_DELAY;
             }
             let mut tasks = lock(&self.tasks);
@@ -229,8 +235,17 @@ impl<F: FileSystem> Shared<F> {
     }
 
     fn delete_unused_files(&self) -> io::Result<()> {
+        self.save_receipt()?;
         // The numbers of files begin at 1, so no entry moves.
         self.step(|| self.engine.purge_manager().must_rewrite_append_queue(Some(0), None))
+    }
+
+    /// A receipt counts only while the log has the newest file that it names.
+    fn save_receipt(&self) -> io::Result<()> {
+        let _writing = lock(&self.writing);
+        self.failure.check()?;
+        self.receipt.save();
+        Ok(())
     }
 
     fn mark_rewrite_queue(&self) -> io::Result<()> {

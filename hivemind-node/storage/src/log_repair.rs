@@ -13,47 +13,62 @@
 //! A torn record differs from a damaged one, because some of its bytes never reached the disk. Files are not recycled and content is
 //! [scrambled](super::scramble), so missing bytes read as zeros or lie beyond the end of the file, and written data never looks like
 //! that. A record counts as damaged if it is complete but does not match its checksums, or if a valid record follows it. In doubt, it
-//! counts as damaged.
+//! counts as damaged. A record that the [receipt](super::log_receipt) confirms is never torn.
 
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use crc32fast::Hasher;
 use hivemind_atomic_file as atomic_file;
 
 use super::error::LogError;
-use super::fail_stop_file_system::REWRITE_SUFFIX;
+use super::log_files::{
+    CHECKSUM, Extent, Extents, FILE_HEADER, LogFile, Queue, RECORD_HEADER_LENGTH, RecordHeader, complete_record_length, list_files,
+    record_header,
+};
+use super::log_receipt::Receipt;
 
-const LOG_SUFFIX: &str = ".raftlog";
 /// An empty file `NUMBER.reached` says that the log has reached the file with this number. Without it, nothing would show that the newest
 /// file is missing.
 const MARK_SUFFIX: &str = ".reached";
 /// The same for the files with rewritten records.
 const REWRITE_MARK_SUFFIX: &str = ".rewritten";
-/// File header of raft-engine: magic number, format version 2, no alignment.
-const FILE_HEADER: &[u8] =
-    b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x00";
-/// Length of a record header: `length << 8 | compression` and the offset of the items, 8 bytes each, big-endian.
-const RECORD_HEADER_LENGTH: usize = 16;
-const CHECKSUM: usize = 4;
 /// Size of a disk sector, in bytes. A disk writes a sector completely or not at all.
 const SECTOR: usize = 512;
 
-/// Verifies all log files in `dir`, and truncates data that was never acknowledged. Returns whether the folder has a log with records.
+/// Verifies all log files in `dir`, and truncates data that was never acknowledged. Returns what the files have, all of which is durable.
 ///
 /// # Errors
-/// [`LogError`]. The damaged file is not changed.
-pub(super) fn repair_log(dir: &Path) -> Result<bool, LogError> {
-    let log = repair_files(dir, LOG_SUFFIX)?;
-    let rewrites = repair_files(dir, REWRITE_SUFFIX)?;
-    let last = |suffix| last_number(dir, suffix).map_err(|source| LogError::Io { path: dir.to_path_buf(), source });
-    let lacks_marked_file = last(MARK_SUFFIX)? > last(LOG_SUFFIX)? || last(REWRITE_MARK_SUFFIX)? > last(REWRITE_SUFFIX)?;
-    if (rewrites.has_records && !log.has_files) || lacks_marked_file {
-        return Err(LogError::Damaged { file: dir.to_path_buf(), why: "the newest log files are missing".into() });
+/// [`LogError`]. A damaged log is not changed.
+pub(super) fn repair_log(dir: &Path, receipt: &Receipt) -> Result<Extents, LogError> {
+    let mut verified = Vec::new();
+    for queue in Queue::ALL {
+        verified.extend(verify_queue(dir, queue, receipt)?);
     }
-    Ok(log.has_records || rewrites.has_records)
+    let extents: Extents = verified.iter().filter_map(|found| Some((found.file, found.extent?))).collect();
+    if has_records(&extents) && extents.keys().all(|file| file.queue == Queue::Rewrite) {
+        return Err(lacks_newest_files(dir));
+    }
+    for found in verified {
+        let path = found.file.path(dir);
+        found.repair(&path).map_err(|source| LogError::Io { path, source })?;
+    }
+    Ok(extents)
+}
+
+pub(super) fn has_records(extents: &Extents) -> bool {
+    extents.values().any(|extent| *extent != Extent::EMPTY)
+}
+
+fn lacks_newest_files(dir: &Path) -> LogError {
+    LogError::Damaged { file: dir.to_path_buf(), why: "the newest log files are missing".into() }
+}
+
+/// The number of the newest file that [`NewestFile`] has marked. 0 if there is none.
+pub(super) fn newest_marked(dir: &Path, queue: Queue) -> io::Result<u64> {
+    last_number(dir, if queue == Queue::Append { MARK_SUFFIX } else { REWRITE_MARK_SUFFIX })
 }
 
 /// Marks each new log file, so that [`repair_log`] notices if it is lost.
@@ -90,56 +105,67 @@ fn last_number(dir: &Path, suffix: &str) -> io::Result<u64> {
     Ok(list_files(dir, suffix)?.last().map_or(0, |(number, _)| *number))
 }
 
-/// Result of the repair of one of raft-engine's two sets of files: the log, and the rewritten old records.
-struct FileStatus {
-    has_files: bool,
-    has_records: bool,
+fn verify_queue(dir: &Path, queue: Queue, receipt: &Receipt) -> Result<Vec<VerifiedFile>, LogError> {
+    let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+    let files = queue.files(dir).map_err(failed)?;
+    if let Some(gap) = files.windows(2).find(|pair| pair[0].number + 1 != pair[1].number) {
+        return Err(LogError::Damaged { file: gap[0].path(dir), why: "the next file is missing".into() });
+    }
+    let mut verified = Vec::new();
+    for file in &files {
+        let content = fs::read(file.path(dir)).map_err(|source| LogError::Io { path: file.path(dir), source })?;
+        let found = VerifiedFile::new(*file, &content, files.last() == Some(file), receipt);
+        verified.push(found.map_err(|why| LogError::Damaged { file: file.path(dir), why })?);
+    }
+    let newest = verified.iter().rfind(|found| found.extent.is_some()).map_or(0, |found| found.file.number);
+    let lacks_confirmed_file = receipt.files.keys().any(|file| file.queue == queue && file.number > newest);
+    if lacks_confirmed_file || newest_marked(dir, queue).map_err(failed)? > newest {
+        return Err(lacks_newest_files(dir));
+    }
+    Ok(verified)
 }
 
-fn repair_files(dir: &Path, suffix: &str) -> Result<FileStatus, LogError> {
-    let files = list_files(dir, suffix).map_err(|source| LogError::Io { path: dir.to_path_buf(), source })?;
-    if let Some(gap) = files.windows(2).find(|pair| pair[0].0 + 1 != pair[1].0) {
-        return Err(LogError::Damaged { file: gap[0].1.clone(), why: "the next file is missing".into() });
-    }
-    let mut status = FileStatus { has_files: false, has_records: false };
-    for (index, (number, file)) in files.iter().enumerate() {
-        let failed = |source| LogError::Io { path: file.clone(), source };
-        let content = fs::read(file).map_err(failed)?;
-        let is_last = index + 1 == files.len();
-        // raft-engine adds the low half of the file number to the checksums.
-        let state = check_file(&content, *number as u32);
-        status.has_files |= state != FileContent::NoHeader;
-        match state {
-            FileContent::Complete { end } | FileContent::ZeroPadded { end } | FileContent::Torn { end } if is_last => {
-                write_last_record_again(file, &content[..end]).map_err(failed)?;
-            }
-            FileContent::Complete { .. } => {}
-            FileContent::ZeroPadded { end } => truncate_file(file, end).map_err(failed)?,
-            // The file header is synced before the first record, so this file never had records.
-            FileContent::NoHeader if is_last => atomic_file::remove(file).map_err(failed)?,
-            FileContent::Torn { end } | FileContent::Damaged { end } => {
-                let why = format!("the record at byte {end} does not match its checksum");
-                return Err(LogError::Damaged { file: file.clone(), why });
-            }
-            FileContent::NoHeader => {
-                return Err(LogError::Damaged { file: file.clone(), why: "the file is empty, but others follow it".into() });
-            }
+/// A file that has only valid records, and what a crash can leave after them.
+struct VerifiedFile {
+    file: LogFile,
+    /// `None` if the header is incomplete. The header is synced before the first record, so such a file never had records.
+    extent: Option<Extent>,
+    size: usize,
+    is_last: bool,
+}
+
+impl VerifiedFile {
+    /// The error describes the damage.
+    fn new(file: LogFile, content: &[u8], is_last: bool, receipt: &Receipt) -> Result<Self, String> {
+        let extents: Vec<Extent> = Extent::all_of(file, content).collect();
+        let extent = extents.last().copied();
+        let end = extent.map_or(0, |extent| extent.end);
+        let rest = &content[end..];
+        let is_rest_harmless = match extent {
+            None => is_last && FILE_HEADER.starts_with(&rest[..written_length(rest)]),
+            Some(_) => is_zero(rest) || (is_last && is_torn(rest, end, file.signature())),
+        };
+        if !is_rest_harmless {
+            return Err(format!("the record at byte {end} does not match its checksum"));
         }
-        status.has_records |= state.end() > FILE_HEADER.len();
+        if let Some(confirmed) = receipt.files.get(&file).filter(|confirmed| !extents.contains(confirmed)) {
+            return Err(format!("it does not have the {} bytes that were written", confirmed.end));
+        }
+        Ok(VerifiedFile { file, extent, size: content.len(), is_last })
     }
-    Ok(status)
-}
 
-fn list_files(dir: &Path, suffix: &str) -> io::Result<Vec<(u64, PathBuf)>> {
-    let mut files = Vec::new();
-    for entry in fs::read_dir(dir)? {
-        let path = entry?.path();
-        let number =
-            path.file_name().and_then(|name| name.to_str()).and_then(|name| name.strip_suffix(suffix)).and_then(|name| name.parse().ok());
-        files.extend(number.map(|number| (number, path)));
+    fn repair(&self, path: &Path) -> io::Result<()> {
+        match self.extent {
+            None => atomic_file::remove(path),
+            Some(extent) if self.is_last => {
+                let mut valid = vec![0; extent.end];
+                fs::File::open(path)?.read_exact_at(&mut valid, 0)?;
+                write_last_record_again(path, &valid)
+            }
+            Some(extent) if extent.end < self.size => truncate_file(path, extent.end),
+            Some(_) => Ok(()),
+        }
     }
-    files.sort_unstable();
-    Ok(files)
 }
 
 /// Makes `valid` the durable content of a file that begins with it. Without a record, the header is written again. This needs no new room.
@@ -162,89 +188,14 @@ fn truncate_file(file: &Path, end: usize) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Content of a log file. `end` is the offset after the last valid record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum FileContent {
-    Complete {
-        end: usize,
-    },
-    /// Valid records, then zeros.
-    ZeroPadded {
-        end: usize,
-    },
-    /// Valid records, then a torn one.
-    Torn {
-        end: usize,
-    },
-    /// Valid records, then damaged data.
-    Damaged {
-        end: usize,
-    },
-    /// The file header is missing or incomplete.
-    NoHeader,
-}
-
-impl FileContent {
-    fn end(self) -> usize {
-        match self {
-            FileContent::Complete { end } | FileContent::ZeroPadded { end } | FileContent::Torn { end } | FileContent::Damaged { end } => {
-                end
-            }
-            FileContent::NoHeader => 0,
-        }
-    }
-}
-
-fn check_file(file: &[u8], signature: u32) -> FileContent {
-    let same = file.iter().zip(FILE_HEADER).take_while(|(found, written)| found == written).count();
-    if same < FILE_HEADER.len() {
-        return if is_zero(&file[same..]) { FileContent::NoHeader } else { FileContent::Damaged { end: 0 } };
-    }
-    let mut end = FILE_HEADER.len();
-    while let Some(length) = complete_record_length(&file[end..], signature) {
-        end += length;
-    }
-    match &file[end..] {
-        [] => FileContent::Complete { end },
-        rest if is_zero(rest) => FileContent::ZeroPadded { end },
-        rest if is_torn(rest, end, signature) => FileContent::Torn { end },
-        _ => FileContent::Damaged { end },
-    }
-}
-
-/// A record header with plausible values.
-#[derive(Clone, Copy, Debug)]
-struct RecordHeader {
-    length: usize,
-    items: usize,
-}
-
-fn record_header(bytes: &[u8]) -> Option<RecordHeader> {
-    let read_u64 = |from: usize| bytes.get(from..from + 8).map(|eight| u64::from_be_bytes(eight.try_into().expect("eight bytes")));
-    let (first, items) = (read_u64(0)?, usize::try_from(read_u64(8)?).ok()?);
-    let length = usize::try_from(first >> 8).ok()?;
-    // The low byte is the compression type. hivemind never compresses records.
-    (first & 0xff == 0 && items >= RECORD_HEADER_LENGTH && length > items + CHECKSUM).then_some(RecordHeader { length, items })
-}
-
-/// Returns the length of the record at the start of `bytes`, if the record is complete and valid.
-fn complete_record_length(bytes: &[u8], signature: u32) -> Option<usize> {
-    let RecordHeader { length, items } = record_header(bytes)?;
-    let record = bytes.get(..length)?;
-    let (entries, footer) = (&record[RECORD_HEADER_LENGTH..items], &record[items..]);
-    (has_valid_checksum(footer, signature) && (entries.is_empty() || has_valid_checksum(entries, 0))).then_some(length)
-}
-
-/// Returns whether `block` ends with the checksum of the bytes before it.
-fn has_valid_checksum(block: &[u8], signature: u32) -> bool {
-    block
-        .split_last_chunk::<CHECKSUM>()
-        .is_some_and(|(content, checksum)| crc32fast::hash(content) ^ signature == u32::from_le_bytes(*checksum))
+/// The length without the zeros at the end.
+pub(super) fn written_length(bytes: &[u8]) -> usize {
+    bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
 }
 
 /// Returns whether `rest`, the end of a file from offset `at` on, is one torn record.
-fn is_torn(rest: &[u8], at: usize, signature: u32) -> bool {
-    let written_length = rest.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+pub(super) fn is_torn(rest: &[u8], at: usize, signature: u32) -> bool {
+    let written_length = written_length(rest);
     if written_length < RECORD_HEADER_LENGTH {
         return true;
     }
@@ -253,20 +204,30 @@ fn is_torn(rest: &[u8], at: usize, signature: u32) -> bool {
         return false;
     }
     let Some(header) = record_header(rest) else {
-        return is_sector_missing(&rest[..written_length], at);
+        return is_length_missing(rest, at) || is_sector_missing(&rest[..written_length], at);
     };
     let has_data_after_it = written_length > header.length;
+    if has_data_after_it && is_length_missing(rest, at) {
+        return true;
+    }
     if has_data_after_it || is_complete_with_other_length(&rest[..written_length], header, signature) {
         return false;
     }
     is_checksum_missing(rest, header, signature) || is_sector_missing(&rest[..written_length], at)
 }
 
+/// Returns whether a sector ends within the length of the record, and reads as zeros up to there.
+fn is_length_missing(rest: &[u8], at: usize) -> bool {
+    let first = SECTOR - at % SECTOR;
+    // The first three bytes of a length are always zero.
+    (4..RECORD_HEADER_LENGTH / 2).contains(&first) && is_zero(&rest[..first])
+}
+
 /// Returns whether the checksum at the end of the record is completely or partly missing.
 fn is_checksum_missing(rest: &[u8], header: RecordHeader, signature: u32) -> bool {
     let content_end = header.length - CHECKSUM;
     let stored: [u8; CHECKSUM] = std::array::from_fn(|offset| rest.get(content_end + offset).copied().unwrap_or(0));
-    let written = stored.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    let written = written_length(&stored);
     match written {
         0 => true,
         CHECKSUM => false,

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::GroupId;
+use hivemind_core::internal::{EntryId, changes_voters};
 use hivemind_core::storage::RaftEntry;
 use hivemind_core::wire::codec;
 use raft::eraftpb::Entry;
@@ -21,11 +22,13 @@ use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize, R
 use serde::de::DeserializeOwned;
 
 use super::error::{LogError, WriteError};
-use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, catch_panic};
+use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, OpenedEngine, catch_panic};
 use super::log_cleaner::{LogCleaner, WriteKind};
+use super::log_files::Extents;
+use super::log_receipt::{GroupSummary, OpenReceipt, Receipt, Summaries};
 use super::log_repair::NewestFile;
-use super::scramble::scramble;
 use super::snapshot_files::{LogOwner, SnapshotId};
+use super::stored_entry::{Link, LogTag, decode_entry, encode_entries};
 use super::{data_folder, log_repair};
 
 /// raft-engine's region id for a group. It must not be 0.
@@ -33,10 +36,15 @@ fn region(group: GroupId) -> u64 {
     u64::from(group.0) + 1
 }
 
-const OWNER_KEY: &[u8] = b"group";
-const HARD_STATE_KEY: &[u8] = b"hard";
-const SNAPSHOT_KEY: &[u8] = b"snapshot";
-const FLOOR_KEY: &[u8] = b"floor";
+/// The reverse of [`region`].
+pub(super) fn group_of(region: u64) -> Option<GroupId> {
+    u32::try_from(region.checked_sub(1)?).ok().map(GroupId)
+}
+
+pub(super) const OWNER_KEY: &[u8] = b"group";
+pub(super) const HARD_STATE_KEY: &[u8] = b"hard";
+pub(super) const SNAPSHOT_KEY: &[u8] = b"snapshot";
+pub(super) const FLOOR_KEY: &[u8] = b"floor";
 
 /// The size at which raft-engine starts a new file. A small one suffices, because the log is compacted after every snapshot.
 pub(super) const FILE_BYTES: u64 = 8 << 20;
@@ -44,10 +52,10 @@ pub(super) const FILE_BYTES: u64 = 8 << 20;
 const ENTRY_OVERHEAD: usize = 32;
 
 /// The floor of a log without entries. Old files may have replaced entries behind its end, and only a later entry would hide them.
-const ABOVE_ALL_ENTRIES: u64 = u64::MAX;
+pub(super) const ABOVE_ALL_ENTRIES: u64 = u64::MAX;
 
 /// Replaces the id of a snapshot that was removed. raft-engine may return a deleted value again after it has removed old files.
-const NO_SNAPSHOT: SnapshotId = SnapshotId { index: 0, term: 0 };
+pub(super) const NO_SNAPSHOT: SnapshotId = SnapshotId { index: 0, term: 0 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct LogContent {
@@ -76,10 +84,18 @@ struct GroupLog {
     floor: u64,
     /// Indexes of the first and last entry, including staged changes.
     index_range: Option<(u64, u64)>,
-    /// The size of each of these entries on disk.
-    sizes: VecDeque<u32>,
-    /// The sum of the sizes.
+    /// One item for each of these entries.
+    entries: VecDeque<EntryInfo>,
+    /// The sum of their sizes.
     bytes: u64,
+    /// The indexes of those that change the voters, in their order.
+    voter_changes: Vec<u64>,
+}
+
+struct EntryInfo {
+    term: u64,
+    /// Its size on disk, in bytes.
+    size: u64,
 }
 
 impl GroupLog {
@@ -87,19 +103,47 @@ impl GroupLog {
     fn add(&mut self, entries: &[RaftEntry]) {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
         let start = self.index_range.map_or(first.index, |(start, _)| start);
-        self.bytes -= self.sizes.drain((first.index - start) as usize..).map(u64::from).sum::<u64>();
+        self.bytes -= self.entries.drain((first.index - start) as usize..).map(|entry| entry.size).sum::<u64>();
+        self.voter_changes.retain(|index| *index < first.index);
         for entry in entries {
-            let size = (entry.bytes.len() + ENTRY_OVERHEAD) as u32;
-            self.sizes.push_back(size);
-            self.bytes += u64::from(size);
+            let size = (entry.bytes.len() + ENTRY_OVERHEAD) as u64;
+            self.entries.push_back(EntryInfo { term: entry.term, size });
+            self.bytes += size;
+            if changes_voters(&entry.bytes) {
+                self.voter_changes.push(entry.index);
+            }
         }
         self.index_range = Some((start, last.index));
+    }
+
+    fn term_of(&self, index: u64) -> Option<u64> {
+        let place = index.checked_sub(self.index_range?.0)?;
+        self.entries.get(place as usize).map(|entry| entry.term)
+    }
+
+    /// The term of the entry or snapshot that precedes an index. 0 if there is neither.
+    fn term_before(&self, index: u64) -> u64 {
+        match self.snapshot_id {
+            Some(snapshot_id) if snapshot_id.index + 1 == index => snapshot_id.term,
+            _ => self.term_of(index.saturating_sub(1)).unwrap_or(0),
+        }
+    }
+
+    fn summary(&self) -> GroupSummary {
+        GroupSummary {
+            hard_state: self.hard_state.clone(),
+            snapshot_id: self.snapshot_id,
+            entry_count: self.entries.len(),
+            last_entry: self.index_range.zip(self.entries.back()).map(|((_, index), last)| EntryId { term: last.term, index }),
+            last_voter_change: self.voter_changes.last().copied(),
+        }
     }
 
     fn remove_below(&mut self, below: u64) {
         let Some((first, last)) = self.index_range else { return };
         let start = below.clamp(first, last + 1);
-        self.bytes -= self.sizes.drain(..(start - first) as usize).map(u64::from).sum::<u64>();
+        self.bytes -= self.entries.drain(..(start - first) as usize).map(|entry| entry.size).sum::<u64>();
+        self.voter_changes.retain(|index| *index >= start);
         self.index_range = (start <= last).then_some((start, last));
     }
 }
@@ -110,6 +154,7 @@ pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     cleaner: LogCleaner<F>,
     engine: Arc<Engine<FailStopFileSystem<F>>>,
     failure: FirstFailure,
+    receipt: Arc<OpenReceipt>,
     newest_file: NewestFile,
     owner: LogOwner,
     groups: BTreeMap<GroupId, GroupLog>,
@@ -122,25 +167,36 @@ pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     is_unused: bool,
 }
 
+impl<F: FileSystem> Drop for RaftLog<F> {
+    fn drop(&mut self) {
+        self.cleaner.finish();
+        // After a failure, the last record may not be durable.
+        if self.failure.get().is_none() {
+            let _older_receipt_stays = self.receipt.save_durably();
+        }
+    }
+}
+
 impl<F: FileSystem + 'static> RaftLog<F> {
     /// Creates an empty log for `owner`. Deletes everything in `dir`.
     pub(super) fn create(dir: &Path, owner: LogOwner, files: F, file_bytes: u64) -> Result<Self, WriteError> {
         let failed = |error| WriteError::io(dir, error);
         discard(dir).map_err(failed)?;
         data_folder::create_private(dir).map_err(failed)?;
-        let (engine, failure) = open_engine(dir, files, file_bytes).map_err(failed)?;
+        let opened = open_engine(dir, files, Extents::new(), file_bytes).map_err(failed)?;
         sync_with_parent(dir).map_err(failed)?;
-        let log = RaftLog::new(dir, engine, failure, owner, file_bytes).map_err(failed)?;
-        Ok(RaftLog { is_unused: true, ..log })
+        let mut log = RaftLog::new(dir, opened, owner, file_bytes).map_err(failed)?;
+        log.is_unused = true;
+        Ok(log)
     }
 
-    fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, failure: FirstFailure, owner: LogOwner, file_bytes: u64) -> io::Result<Self> {
-        let engine = Arc::new(engine);
+    fn new(dir: &Path, opened: OpenedEngine<F>, owner: LogOwner, file_bytes: u64) -> io::Result<Self> {
         Ok(RaftLog {
             dir: dir.to_path_buf(),
-            cleaner: LogCleaner::new(dir, Arc::clone(&engine), failure.clone(), file_bytes)?,
-            engine,
-            failure,
+            cleaner: LogCleaner::new(dir, &opened, file_bytes)?,
+            engine: opened.engine,
+            failure: opened.failure,
+            receipt: opened.receipt,
             newest_file: NewestFile::of(dir)?,
             owner,
             groups: BTreeMap::new(),
@@ -154,30 +210,41 @@ impl<F: FileSystem + 'static> RaftLog<F> {
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
     pub(super) fn open(dir: &Path, files: F, file_bytes: u64) -> Result<Option<OpenedLog<F>>, LogError> {
         let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
-        if !dir.try_exists().map_err(failed)? || !log_repair::repair_log(dir)? {
+        if !dir.try_exists().map_err(failed)? {
+            return Ok(None);
+        }
+        let receipt = Receipt::read(dir).map_err(failed)?;
+        let extents = log_repair::repair_log(dir, &receipt)?;
+        if !log_repair::has_records(&extents) && !receipt.contradicts(&extents, &Summaries::new()) {
             return Ok(None);
         }
         let damaged_or_failed = |error: io::Error| match error.kind() {
             io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
             _ => failed(error),
         };
-        let (engine, failure) = open_engine(dir, files, file_bytes).map_err(damaged_or_failed)?;
+        let opened = open_engine(dir, files, extents.clone(), file_bytes).map_err(damaged_or_failed)?;
         sync_with_parent(dir).map_err(failed)?;
         let mut found = BTreeMap::new();
-        for region in engine.raft_groups() {
-            let group = u32::try_from(region.saturating_sub(1)).map(GroupId).map_err(|_| damaged(dir, "it has an unknown group"))?;
-            found.insert(group, read_group(&engine, group).map_err(damaged_or_failed)?);
+        for region in opened.engine.raft_groups() {
+            let group = group_of(region).ok_or_else(|| damaged(dir, "it has an unknown group"))?;
+            found.insert(group, read_group(&opened.engine, group).map_err(damaged_or_failed)?);
+        }
+        let summaries = found.iter().map(|(&group, found)| (group, found.log.summary())).collect();
+        if receipt.contradicts(&extents, &summaries) {
+            return Err(damaged(dir, "it does not have the entries that were written"));
         }
         let Some(owner) = found.values().next().map(|group| group.owner) else {
             // The entries of the last group may still await their erasure.
-            let mut cleaner = LogCleaner::new(dir, Arc::new(engine), failure, file_bytes).map_err(failed)?;
+            let mut cleaner = LogCleaner::new(dir, &opened, file_bytes).map_err(failed)?;
             cleaner.write(WriteKind::default(), 0, || Ok(())).map_err(failed)?;
             return Ok(None);
         };
         if found.values().any(|group| group.owner != owner) {
             return Err(damaged(dir, "its groups belong to several members"));
         }
-        let mut log = RaftLog::new(dir, engine, failure, owner, file_bytes).map_err(failed)?;
+        opened.receipt.set_groups(owner, summaries);
+        opened.receipt.save();
+        let mut log = RaftLog::new(dir, opened, owner, file_bytes).map_err(failed)?;
         let mut contents = BTreeMap::new();
         for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {
             let floor = group_log.floor;
@@ -193,6 +260,10 @@ impl<F: FileSystem + 'static> RaftLog<F> {
 
     pub(super) fn owner(&self) -> LogOwner {
         self.owner
+    }
+
+    pub(super) fn receipt(&self) -> &Arc<OpenReceipt> {
+        &self.receipt
     }
 
     pub(super) fn dir(&self) -> &Path {
@@ -250,12 +321,13 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         self.is_unused = false;
         self.has_staged_replacement |= index_range.is_some_and(|(_, last)| first.index <= last);
         let log = self.group(group)?;
+        let previous_term = log.term_before(first.index);
         log.add(entries);
         if first.index < log.floor {
             log.floor = first.index;
             self.put(group, FLOOR_KEY, codec::encode(&first.index))?;
         }
-        let stored: Vec<Entry> = entries.iter().map(encode_entry).collect();
+        let stored = encode_entries(entries, Link { log: LogTag::of(self.owner, group), previous_term });
         self.staged.add_entries::<EntryIndex>(region(group), &stored).map_err(|error| self.engine_failed(error))
     }
 
@@ -336,7 +408,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         };
         let continues = match snapshot_id.index {
             index if index > last => false,
-            index if index >= first => self.term_of(group, index)? == Some(snapshot_id.term),
+            index if index >= first => self.groups[&group].term_of(index) == Some(snapshot_id.term),
             _ => true,
         };
         if !continues {
@@ -364,6 +436,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             }
             catch_panic(|| self.engine.write(&mut self.staged, true).map_err(to_io))?;
             self.failure.check()?;
+            self.receipt.set_groups(self.owner, self.groups.iter().map(|(&group, log)| (group, log.summary())).collect());
+            self.receipt.save();
             self.newest_file.mark(&self.dir, self.engine.file_span(LogQueue::Append).1)
         };
         self.cleaner.write(kind, live_bytes, write).map_err(|error| WriteError::io(&self.dir, error))
@@ -382,11 +456,6 @@ impl<F: FileSystem + 'static> RaftLog<F> {
 
     fn put(&mut self, group: GroupId, key: &[u8], value: Vec<u8>) -> Result<(), WriteError> {
         self.staged.put(region(group), key.to_vec(), value).map_err(|error| self.engine_failed(error))
-    }
-
-    fn term_of(&self, group: GroupId, index: u64) -> Result<Option<u64>, WriteError> {
-        let found = run_in_thread(|| self.engine.get_entry::<EntryIndex>(region(group), index).map_err(to_io));
-        found.map(|entry| entry.map(|entry| entry.term)).map_err(|error| WriteError::io(&self.dir, error))
     }
 
     fn engine_failed(&self, error: raft_engine::Error) -> WriteError {
@@ -414,7 +483,7 @@ fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: Grou
         read_value::<SnapshotId, F>(engine, group, SNAPSHOT_KEY, "the snapshot id")?.filter(|snapshot_id| *snapshot_id != NO_SNAPSHOT);
     let floor = read_value::<u64, F>(engine, group, FLOOR_KEY, "the index of the first entry")?.unwrap_or(0);
     let hard_state = engine.get(region(group), HARD_STATE_KEY).map(Bytes::from);
-    let mut entries = run_in_thread(|| entries(engine, group))?;
+    let mut entries = run_in_thread(|| entries(engine, group, LogTag::of(owner, group)))?;
     let compacted = entries.partition_point(|entry| entry.index < floor);
     entries.drain(..compacted);
     let mut log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, ..GroupLog::default() };
@@ -472,9 +541,7 @@ fn sync_with_parent(dir: &Path) -> io::Result<()> {
     atomic_file::sync_parent(dir)
 }
 
-type OpenedEngine<F> = (Engine<FailStopFileSystem<F>>, FirstFailure);
-
-fn open_engine<F: FileSystem>(dir: &Path, files: F, file_bytes: u64) -> io::Result<OpenedEngine<F>> {
+fn open_engine<F: FileSystem>(dir: &Path, files: F, extents: Extents, file_bytes: u64) -> io::Result<OpenedEngine<F>> {
     let path = dir.to_str().ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path is not UTF-8"))?;
     let config = Config {
         dir: path.to_owned(),
@@ -486,15 +553,18 @@ fn open_engine<F: FileSystem>(dir: &Path, files: F, file_bytes: u64) -> io::Resu
         target_file_size: ReadableSize(file_bytes),
         ..Config::default()
     };
-    let files = Arc::new(FailStopFileSystem::new(files));
+    let receipt = Arc::new(OpenReceipt::new(dir, extents)?);
+    let files = Arc::new(FailStopFileSystem::new(files, Arc::clone(&receipt)));
     let failure = files.failure();
     crate::file_lock::wait_until_unlocked(&Path::new(&config.dir).join("LOCK"));
-    let engine = catch_panic(|| Engine::open_with_file_system(config, files).map_err(to_io))?;
+    let opened = catch_panic(|| Ok(Engine::open_with_file_system(config, files)));
     failure.check()?;
-    Ok((engine, failure))
+    // raft-engine panics if entries are missing between two records.
+    let engine = opened.map_err(|panic| io::Error::new(io::ErrorKind::InvalidData, panic))?.map_err(to_io)?;
+    Ok(OpenedEngine { engine: Arc::new(engine), failure, receipt })
 }
 
-fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<Vec<RaftEntry>> {
+fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId, tag: LogTag) -> io::Result<Vec<RaftEntry>> {
     let region = region(group);
     let (Some(first), Some(last)) = (engine.first_index(region), engine.last_index(region)) else {
         return Ok(Vec::new());
@@ -505,15 +575,10 @@ fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId
     if !consecutive {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "entries are missing"));
     }
+    if stored.iter().any(|entry| tag.rejects(entry)) {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "it has entries of another log"));
+    }
     Ok(stored.into_iter().map(decode_entry).collect())
-}
-
-fn encode_entry(entry: &RaftEntry) -> Entry {
-    Entry { index: entry.index, term: entry.term, data: scramble(entry.index, &entry.bytes).into(), ..Entry::default() }
-}
-
-fn decode_entry(stored: Entry) -> RaftEntry {
-    RaftEntry { index: stored.index, term: stored.term, bytes: scramble(stored.index, &stored.data).into() }
 }
 
 /// Runs an operation that reads entries in a new thread.
@@ -538,6 +603,7 @@ fn to_io(error: raft_engine::Error) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scramble::scramble;
 
     #[test]
     fn an_idle_group_does_not_keep_the_files_of_a_busy_one() {

@@ -11,52 +11,12 @@ use raft_engine::env::DefaultFileSystem;
 
 use super::damaged_files::set_aside;
 use super::error::{LogError, OpenError, WriteError};
+use super::log_check::LogCheck;
+use super::log_rebuild::open_or_rebuild;
+use super::raft_folders::RaftFolders;
 use super::raft_log::{self, FILE_BYTES, RaftLog};
 use super::raft_recovery::{self, RecoveryError};
 use super::snapshot_files::{LogOwner, SnapshotFiles, SnapshotId};
-
-/// Where a store keeps its data.
-#[derive(Clone, Debug)]
-pub(super) enum RaftFolders {
-    /// The store of the control plane, in this data folder.
-    Control(PathBuf),
-    /// The store of all other groups, in this data folder.
-    Others(PathBuf),
-}
-
-impl RaftFolders {
-    fn log(&self) -> PathBuf {
-        match self {
-            RaftFolders::Control(folder) => folder.join("raft"),
-            RaftFolders::Others(folder) => folder.join("groups").join("raft"),
-        }
-    }
-
-    fn snapshots(&self, group: GroupId) -> PathBuf {
-        match self {
-            RaftFolders::Control(folder) => folder.join("snapshots"),
-            RaftFolders::Others(folder) => folder.join("groups").join(format!("snapshots-{group}")),
-        }
-    }
-
-    fn data_folder(&self) -> &Path {
-        match self {
-            RaftFolders::Control(folder) | RaftFolders::Others(folder) => folder,
-        }
-    }
-
-    fn is_for(&self, group: GroupId) -> bool {
-        matches!(self, RaftFolders::Control(_)) == (group == GroupId::CONTROL)
-    }
-
-    /// The files and folders that contain the data.
-    pub(super) fn all(&self) -> Vec<PathBuf> {
-        match self {
-            RaftFolders::Control(folder) => vec![folder.join("raft"), folder.join("snapshots")],
-            RaftFolders::Others(folder) => vec![folder.join("groups")],
-        }
-    }
-}
 
 /// A store, and the log of each of its groups.
 type OpenedStore = (RaftStore, BTreeMap<GroupId, RecoveredRaftLog>);
@@ -65,29 +25,30 @@ pub(super) struct RaftStore {
     folders: RaftFolders,
     /// `None` if this node is neither a voter nor a learner of a group in this store.
     log: Option<RaftLog>,
+    pub(super) check: LogCheck,
 }
 
 impl RaftStore {
-    /// Opens the store, and reads the log of each group. `expected` are the groups in which the node took part. Damaged files are set aside,
-    /// and their groups are left out.
+    /// Opens the store, and reads the log of each group. `expected` are the groups in which the node took part. A damaged log is rebuilt.
+    /// If nothing of a group can be used, its files are set aside, and it is left out.
     pub(super) fn open(folders: RaftFolders, owner: Option<LogOwner>, expected: &BTreeSet<GroupId>) -> Result<OpenedStore, OpenError> {
         for path in folders.all() {
             raft_log::remove_discarded(&path).map_err(|error| OpenError::io(&path, error))?;
         }
         let path = folders.log();
         let has_snapshots = |group: &GroupId| SnapshotFiles::new(folders.snapshots(*group)).list().is_ok_and(|files| !files.is_empty());
-        let (mut log, contents) = match RaftLog::open(&path, DefaultFileSystem, FILE_BYTES) {
+        let (mut log, contents) = match open_or_rebuild(&folders, owner) {
             Ok(Some(opened)) => opened,
             // A new log would replace the snapshots, which may be all that is left.
             Ok(None) if expected.iter().any(|group| folders.is_for(*group) && has_snapshots(group)) => {
                 return RaftStore::after_error(folders, LogError::Damaged { file: path, why: "the log is missing".into() });
             }
-            Ok(None) => return Ok((RaftStore { folders, log: None }, BTreeMap::new())),
+            Ok(None) => return Ok((RaftStore::without_log(folders), BTreeMap::new())),
             Err(error) => return RaftStore::after_error(folders, error),
         };
         if Some(log.owner()) != owner {
             tracing::warn!(folder = %path.display(), "ignoring the Raft log of another member; it is replaced when this node becomes a voter");
-            return Ok((RaftStore { folders, log: None }, BTreeMap::new()));
+            return Ok((RaftStore::without_log(folders), BTreeMap::new()));
         }
         let mut found = BTreeMap::new();
         for (group, content) in contents {
@@ -110,7 +71,9 @@ impl RaftStore {
                 found.insert(group, recovered);
             }
         }
-        Ok((RaftStore { folders, log: Some(log) }, found))
+        let mut store = RaftStore::without_log(folders);
+        store.set_log(Some(log));
+        Ok((store, found))
     }
 
     /// Sets all files of a damaged store aside, and returns an empty one. Any other error may end with a restart, so it changes nothing.
@@ -126,7 +89,17 @@ impl RaftStore {
 
     /// Returns a store that ignores what the folders contain.
     pub(super) fn without_log(folders: RaftFolders) -> Self {
-        RaftStore { folders, log: None }
+        RaftStore { check: LogCheck::new(folders.clone()), folders, log: None }
+    }
+
+    /// Closes the log, and continues with that of another store of the same folders.
+    pub(super) fn replace(&mut self, other: RaftStore) {
+        self.set_log(other.log);
+    }
+
+    fn set_log(&mut self, log: Option<RaftLog>) {
+        self.check.follow(log.as_ref().map(RaftLog::receipt));
+        self.log = log;
     }
 
     /// Applies or stages a write. [`RaftStore::commit`] makes it durable.
@@ -161,7 +134,7 @@ impl RaftStore {
 
     /// Removes all logs and snapshots, with staged changes. The log goes first, because snapshots without a log are ignored.
     pub(super) fn discard(&mut self) -> Result<(), WriteError> {
-        self.log = None;
+        self.set_log(None);
         if self.has_region_data() {
             let (folder, why) = (self.folders.data_folder(), "the node gives up its id, and could not read its copy of a region");
             set_aside(folder, &self.folders.all(), why).map_err(|error| WriteError::io(folder, std::io::Error::other(error)))?;
@@ -171,12 +144,7 @@ impl RaftStore {
 
     /// Whether a region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
     fn has_region_data(&self) -> bool {
-        let RaftFolders::Others(folder) = &self.folders else { return false };
-        let names = super::data_folder::file_names(&folder.join("groups")).unwrap_or_default();
-        let mut groups = names.iter().filter_map(|name| name.strip_prefix("snapshots-")?.parse().ok()).map(GroupId);
-        groups.any(|group| {
-            (group == GLOBAL || group.is_created_region()) && !self.snapshots(group).list().is_ok_and(|files| files.is_empty())
-        })
+        self.folders.groups_with_snapshots().into_iter().any(|group| group == GLOBAL || group.is_created_region())
     }
 
     fn write_snapshot(&mut self, owner: LogOwner, group: GroupId, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
@@ -196,12 +164,13 @@ impl RaftStore {
     }
 
     fn compact(&mut self, owner: LogOwner, group: GroupId, below: u64) -> Result<(), WriteError> {
+        let may_erase = group != GroupId::CONTROL || self.check.is_suspect();
         let log = self.log(owner)?;
         if log.snapshot_id(group).is_none_or(|snapshot_id| below > snapshot_id.index + 1) {
             return Err(WriteError::InvalidWrite { why: "no snapshot covers the entries to be removed" });
         }
-        // A region keeps no covered entry if deleted values must leave the disk.
-        if group != GroupId::CONTROL && log.snapshot_id(group).is_some_and(|snapshot_id| below > snapshot_id.index) {
+        // A group keeps no covered entry if deleted values or damaged files must leave the disk.
+        if may_erase && log.snapshot_id(group).is_some_and(|snapshot_id| below > snapshot_id.index) {
             log.erase_removed_entries()?;
         }
         log.compact(group, below)?;
@@ -217,7 +186,7 @@ impl RaftStore {
     fn log(&mut self, owner: LogOwner) -> Result<&mut RaftLog, WriteError> {
         if self.log.as_ref().is_none_or(|log| log.owner() != owner) {
             self.discard()?;
-            self.log = Some(RaftLog::create(&self.folders.log(), owner, DefaultFileSystem, FILE_BYTES)?);
+            self.set_log(Some(RaftLog::create(&self.folders.log(), owner, DefaultFileSystem, FILE_BYTES)?));
         }
         Ok(self.log.as_mut().expect("the log was created above"))
     }

@@ -11,6 +11,7 @@ use std::{fs, thread};
 
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
+use hivemind_atomic_file::internal::open_patiently;
 use hivemind_core::ids::Digest256;
 use hivemind_core::storage::{File, FileError, FileId, FileReader, Files, Job, NewFile, Sizes};
 
@@ -179,7 +180,7 @@ impl Files for RecordFiles {
             }
             fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)
         };
-        let file = create().map_err(|error| failed(&self.0.path, &error))?;
+        let file = open_patiently(create).map_err(|error| failed(&self.0.path, &error))?;
         Ok(Box::new(TemporaryFile { folder: Arc::clone(&self.0), path: Some(path), file, unsynced: 0 }))
     }
 
@@ -212,7 +213,7 @@ impl Files for RecordFiles {
 impl RecordFile {
     fn opened(&self) -> io::Result<Arc<fs::File>> {
         let mut open = lock(&self.open);
-        let file = open.clone().map_or_else(|| fs::File::open(&self.path).map(Arc::new), Ok)?;
+        let file = open.clone().map_or_else(|| open_patiently(|| fs::File::open(&self.path)).map(Arc::new), Ok)?;
         let take_place = |count: usize| (count < MAX_OPEN_FILES).then_some(count + 1);
         if open.is_none() && OPEN_FILES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_place).is_ok() {
             *open = Some(Arc::clone(&file));

@@ -1,10 +1,12 @@
 //! Snapshot files of the Raft state machine, named `INDEX-TERM.snapshot`.
 
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
+use hivemind_atomic_file::internal::open_patiently;
 use hivemind_core::ids::{ClusterId, NodeId};
 use hivemind_core::storage::RaftSnapshot;
 use hivemind_core::wire::codec;
@@ -124,6 +126,15 @@ pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftS
     })
 }
 
+/// Whether a file has this snapshot of this member. Reads it in constant memory.
+pub(super) fn is_intact(mut file: fs::File, owner: LogOwner, id: SnapshotId) -> io::Result<bool> {
+    let mut beginning = Vec::new();
+    file.by_ref().take(1024).read_to_end(&mut beginning)?;
+    let header = codec::encode(&SnapshotHeader { owner, id });
+    let has_header = checksummed_file::peek(&beginning).is_some_and(|(_, body)| body.starts_with(&header));
+    Ok(has_header && checksummed_file::has_right_checksum(beginning.as_slice().chain(file))?)
+}
+
 fn decode(file: &Bytes, found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, FileFormatError> {
     let body = checksummed_file::decode_file(FileKind::Snapshot, file)?;
     let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
@@ -148,7 +159,7 @@ fn parse_file_name(path: &Path) -> Option<SnapshotId> {
 }
 
 fn list_folder(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    match fs::read_dir(dir) {
+    match open_patiently(|| fs::read_dir(dir)) {
         Ok(entries) => entries.map(|entry| entry.map(|entry| entry.path())).collect(),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),

@@ -5,6 +5,7 @@ mod crash_file_system;
 mod damage;
 mod data_folder;
 mod group_logs;
+mod log_damage;
 mod round_trip;
 
 use std::path::Path;

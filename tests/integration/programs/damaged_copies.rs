@@ -30,12 +30,12 @@ pub(crate) fn wait_for_three_voters(host: &Host) {
     });
 }
 
-/// Flips a bit in the middle of the first log file in a folder. Returns the new content.
+/// Zeroes the second half of the first log file in a folder. Returns the new content.
 fn damage_log(host: &Host, folder: &str) -> Vec<u8> {
     let file = host.path(&format!("data/{folder}/0000000000000001.raftlog"));
     let mut content = fs::read(&file).unwrap();
     let middle = content.iter().rposition(|byte| *byte != 0).unwrap() / 2;
-    content[middle] ^= 1;
+    content[middle..].fill(0);
     fs::write(file, &content).unwrap();
     content
 }
@@ -53,11 +53,12 @@ fn a_voter_with_a_damaged_log_returns_with_all_records() {
     let first = &voters[0].0;
     for folder in ["groups/raft", "raft"] {
         first.hivemind(&["kv", "put", "last", folder]).success();
+        assert_eq!(host.hivemind(&["kv", "get", "last"]).success(), folder);
         let before: Status = host.hivemind(&["status", "--json"]).json();
         daemon.stop();
         let content = damage_log(&host, folder);
         daemon = host.start_daemon();
-        host.poll(&["status"], |status: &Status| status.id != before.id && status.voting_status == VotingStatus::Voter);
+        host.poll(&["status"], |status: &Status| status.id == before.id && status.voting_status == VotingStatus::Voter);
         wait_for_three_voters(first);
         assert_eq!(host.hivemind(&["kv", "get", "last"]).success(), folder);
         let kept = damaged_folders(&host).pop().unwrap();
@@ -68,13 +69,28 @@ fn a_voter_with_a_damaged_log_returns_with_all_records() {
 }
 
 #[test]
-fn a_sole_voter_with_a_damaged_log_is_not_shown_as_a_voter() {
+fn a_sole_voter_serves_what_is_left_of_its_log_and_reports_the_loss() {
+    let (host, daemon) = Host::first_voter();
+    host.hivemind(&["kv", "put", "kept", "1"]).success();
+    host.hivemind(&["kv", "put", "lost", &"x".repeat(50_000)]).success();
+    daemon.stop();
+    damage_log(&host, "groups/raft");
+    let _daemon = host.start_daemon();
+    host.poll(&["voters"], |report: &VoterReport| report.groups.iter().all(|group| group.has_quorum));
+    assert_eq!(host.hivemind(&["kv", "get", "kept"]).success(), "1");
+    host.hivemind(&["kv", "put", "new", "2"]).success();
+    let lost = fs::read_to_string(damaged_folders(&host)[0].join("lost")).unwrap();
+    host.poll(&["problems"], |list: &Problems| list.problems.iter().any(|one| one.problem.message.contains(lost.trim())));
+}
+
+#[test]
+fn a_sole_voter_without_its_log_is_not_shown_as_a_voter() {
     let (host, daemon) = Host::first_voter();
     for number in 0..5 {
         host.hivemind(&["kv", "put", "number", &number.to_string()]).success();
     }
     daemon.stop();
-    damage_log(&host, "groups/raft");
+    fs::remove_dir_all(host.path("data/groups/raft")).unwrap();
     let _daemon = host.start_daemon();
     let report: VoterReport = host.hivemind(&["voters", "--json"]).json();
     assert_eq!(report.list.voters[0].voting_status, VotingStatus::Learner, "{report:?}");

@@ -4,6 +4,7 @@
 mod alarm;
 mod clock;
 mod disk_writer;
+mod log_checker;
 mod log_reopener;
 mod outputs;
 mod peer_priority;
@@ -42,6 +43,7 @@ pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_storage::Storage;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
+use log_checker::LogChecker;
 use log_reopener::LogReopener;
 use report_log::ReportLog;
 use requests::{AcceptedRequest, PendingRequests};
@@ -189,6 +191,7 @@ impl Driver {
         DriverTask {
             needed_format: self.storage.needed_format(),
             reopener: self.storage.group_logs().map(LogReopener::new),
+            log_checker: LogChecker::new(self.storage.log_checks()),
             disk: start_disk(self.storage, tasks),
             machine: self.machine,
             workers: self.workers,
@@ -218,6 +221,7 @@ struct DriverTask {
     disk: DiskWriter,
     /// `None` without a data folder.
     reopener: Option<LogReopener>,
+    log_checker: LogChecker,
     workers: Arc<WorkerThreads>,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
@@ -347,6 +351,7 @@ impl DriverTask {
             biased;
             mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
             result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
+            result = self.log_checker.next_result() => Wakeup::Input(result),
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             // Before the timers, whose deadlines they move.
             reports = self.transport.link_reports() => Wakeup::Links(reports),
@@ -400,6 +405,7 @@ impl DriverTask {
         self.effects = effects;
         // After the writes, so that the workers run while the disk syncs.
         self.workers.dispatch();
+        self.log_checker.review(0);
         if let Some(reopener) = &mut self.reopener {
             reopener.review(&mut self.machine, &mut self.disk).await;
         }

@@ -186,7 +186,6 @@ fn flip_bits(dir: &Path, count: u64, rng: &mut Rng) {
 #[test]
 fn acknowledged_entries_survive_any_crash() {
     let mut seen: BTreeMap<Loss, u32> = BTreeMap::new();
-    let mut refused = 0;
     for seed in 0..300 {
         let crashed = crash(seed);
         match open(&crashed.log()) {
@@ -198,17 +197,11 @@ fn acknowledged_entries_survive_any_crash() {
                     crashed.valid_states
                 )
             }
-            // If only the bytes before the end of a sector were written, a torn record can look like a damaged one.
-            Err(LogError::Damaged { why, .. }) => {
-                refused += 1;
-                eprintln!("seed {seed}, {:?}: {why}", crashed.loss);
-            }
             Err(other) => panic!("seed {seed}: {other}"),
         }
         *seen.entry(crashed.loss).or_default() += 1;
     }
     assert!(seen.len() == 4 && seen.values().all(|count| *count > 30), "{seen:?}");
-    assert!(refused <= 3, "{refused} of 300 logs were refused");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::internal::LogLoss;
 use hivemind_core::storage::{RaftWrite, Write};
 
 use super::{append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot, store};
@@ -48,6 +49,11 @@ fn assert_set_aside(dir: &Path, names: &[&str]) -> PathBuf {
     assert!(names.iter().all(|name| folder.join(name).is_dir() && !dir.join(name).exists()), "{names:?}");
     assert!(damaged_files_problem(dir).unwrap().contains(folder.to_str().unwrap()));
     folder.clone()
+}
+
+/// The groups that have evidence of lost entries.
+fn groups_with_loss(dir: &Path) -> Vec<u32> {
+    reopen(dir).1.raft_logs.iter().filter(|(_, log)| LogLoss::of_log(log).is_some()).map(|(group, _)| group.0).collect()
 }
 
 fn damaged_folders(dir: &Path) -> Vec<PathBuf> {
@@ -137,7 +143,8 @@ fn a_log_with_a_damaged_record_is_set_aside_unchanged() {
     voter_with_damaged_log(dir.path());
     let content = |folder: &Path| fs::read(folder.join("raft/0000000000000001.raftlog")).unwrap();
     let before = content(dir.path());
-    assert_eq!(content(&assert_set_aside(dir.path(), &["raft", "snapshots"])), before);
+    assert_eq!(groups_with_loss(dir.path()), [0]);
+    assert_eq!(content(&damaged_folders(dir.path())[0]), before);
     voter_with_damaged_log(dir.path());
     reopen(dir.path());
     assert_eq!(damaged_folders(dir.path()).len(), 2, "later damage does not replace it");
@@ -148,8 +155,8 @@ fn a_damaged_log_of_other_groups_is_set_aside_without_that_of_the_control_plane(
     let dir = tempfile::tempdir().unwrap();
     create_voter_of_groups(dir.path());
     let file = dir.path().join("groups/raft/0000000000000001.raftlog");
-    flip(&file, fs::metadata(&file).unwrap().len() as usize / 2);
-    assert_eq!(recovered_groups(dir.path()), [0]);
+    flip(&file, fs::metadata(&file).unwrap().len() as usize - 50);
+    assert_eq!((recovered_groups(dir.path()), groups_with_loss(dir.path())), (vec![0, 1, 2], vec![2]));
     let mut storage = reopen(dir.path()).0;
     assert_eq!(storage.groups_error(), None);
     storage.write(&[Write::DropRaftLogs { keeps_regions: false }]).unwrap();
@@ -202,7 +209,7 @@ fn a_log_without_its_newest_file_is_set_aside() {
     drop(storage);
     assert!(reopen(dir.path()).1.raft_logs.contains_key(&GroupId::CONTROL));
     fs::remove_file(second).unwrap();
-    assert_set_aside(dir.path(), &["raft", "snapshots"]);
+    assert_eq!((groups_with_loss(dir.path()), damaged_folders(dir.path()).len()), (vec![0], 1));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::internal::LogLoss;
 use hivemind_core::storage::{RaftEntry, RaftSnapshot, RaftWrite, Write};
 
 use super::{create_voter, entries, hard_state, reopen, snapshot};
@@ -121,7 +122,7 @@ fn a_log_without_its_rewritten_entries_is_damaged() {
     write(&mut storage, FIRST, compact_all(2));
     drop(storage);
     fs::remove_file(dir.path().join("groups/raft/0000000000000002.rewrite")).unwrap();
-    assert!(!reopen(dir.path()).1.raft_logs.contains_key(&SECOND));
+    assert_eq!(LogLoss::of_log(&reopen(dir.path()).1.raft_logs[&SECOND]).unwrap().end.unwrap().index, 50);
     assert!(crate::damaged_files_problem(dir.path()).is_some());
 }
 

@@ -1,0 +1,100 @@
+//! Replaces a damaged Raft log with a new one that has [what is left](super::log_salvage).
+//!
+//! The new log is complete and durable before the damaged one leaves its place. If entries are lost, the damaged one moves to `damaged/`.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::GroupId;
+use hivemind_core::regions::GLOBAL;
+use raft_engine::env::DefaultFileSystem;
+
+use super::damaged_files::set_log_aside;
+use super::error::{LogError, WriteError};
+use super::log_salvage::{SalvagedGroup, owner_of, salvage};
+use super::raft_folders::RaftFolders;
+use super::raft_log::{self, FILE_BYTES, OpenedLog, RaftLog};
+use super::snapshot_files::{self, LogOwner, SnapshotFiles};
+
+/// Limits the memory for one record of the new log.
+const ENTRIES_PER_RECORD: usize = 256;
+
+/// Like [`RaftLog::open`], but first rebuilds a damaged log of `owner`.
+pub(super) fn open_or_rebuild(folders: &RaftFolders, owner: Option<LogOwner>) -> Result<Option<OpenedLog<DefaultFileSystem>>, LogError> {
+    let dir = folders.log();
+    let failed = |source| LogError::Io { path: dir.clone(), source };
+    finish_rebuild(&dir).map_err(failed)?;
+    let (damage, owner) = match (RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES), owner) {
+        (Err(damage @ LogError::Damaged { .. }), Some(owner)) if owner_of(&dir)?.is_none_or(|named| named == owner) => (damage, owner),
+        (result, _) => return result,
+    };
+    let newest_snapshot = |owner, group| {
+        let mut files = SnapshotFiles::new(folders.snapshots(group)).list().ok()?.into_iter();
+        files.find(|file| matches!(snapshot_files::read(file, owner), Ok(Some(_)))).map(|file| file.id)
+    };
+    let mut groups = salvage(&dir, &newest_snapshot, owner)?;
+    groups.retain(|group, _| folders.is_for(*group));
+    if groups.is_empty() {
+        return Err(damage);
+    }
+    write_log(&rebuilt_path(&dir), owner, &groups).map_err(|error| failed(error.into_source()))?;
+    retire_damaged_log(folders, &groups, &damage).and_then(|()| finish_rebuild(&dir)).map_err(failed)?;
+    drop(groups);
+    RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES)
+}
+
+fn rebuilt_path(dir: &Path) -> PathBuf {
+    dir.with_extension("rebuilt")
+}
+
+/// Puts a new log in the place of the damaged one. If that is still there, the new one may be incomplete, and is deleted.
+fn finish_rebuild(dir: &Path) -> io::Result<()> {
+    let rebuilt = rebuilt_path(dir);
+    if !rebuilt.try_exists()? {
+        return Ok(());
+    }
+    if dir.try_exists()? {
+        return raft_log::discard(&rebuilt);
+    }
+    fs::rename(rebuilt, dir)?;
+    atomic_file::sync_parent(dir)?;
+    raft_log::remove_discarded(dir)
+}
+
+fn write_log(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, SalvagedGroup>) -> Result<(), WriteError> {
+    let mut log = RaftLog::create(dir, owner, DefaultFileSystem, FILE_BYTES)?;
+    for (&group, SalvagedGroup { content, .. }) in groups {
+        if let Some(snapshot_id) = content.snapshot_id {
+            log.set_snapshot(group, snapshot_id)?;
+        }
+        log.append(group, content.hard_state.as_ref(), &[])?;
+        log.commit()?;
+        for entries in content.entries.chunks(ENTRIES_PER_RECORD) {
+            log.append(group, None, entries)?;
+            log.commit()?;
+        }
+    }
+    Ok(())
+}
+
+fn retire_damaged_log(folders: &RaftFolders, groups: &BTreeMap<GroupId, SalvagedGroup>, damage: &LogError) -> io::Result<()> {
+    let with_snapshots = folders.groups_with_snapshots();
+    let vanished = with_snapshots.iter().filter(|group| !groups.contains_key(group)).map(|group| (group, "all entries"));
+    let shortened = groups.iter().filter_map(|(group, left)| Some((group, left.lost.as_deref()?)));
+    let losses: Vec<String> = shortened.chain(vanished).map(|(group, lost)| format!("{lost} of {}", title(*group))).collect();
+    if losses.is_empty() {
+        tracing::warn!(%damage, "rebuilt a damaged Raft log; nothing is lost, but check the disk");
+        return raft_log::discard(&folders.log());
+    }
+    set_log_aside(folders, &losses.join(", and "), &damage.to_string())
+}
+
+fn title(group: GroupId) -> String {
+    match group {
+        GroupId::CONTROL => "the control plane".to_owned(),
+        GLOBAL => "the region global".to_owned(),
+        _ => format!("the Raft group {group}"),
+    }
+}

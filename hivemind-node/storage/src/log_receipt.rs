@@ -1,0 +1,177 @@
+//! The *receipt* of a Raft log: a small file that says what the disk has confirmed.
+//!
+//! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of the log. It is synced only when the log is
+//! closed.
+//!
+//! | after | the receipt is |
+//! |---|---|
+//! | a clean stop, or a kill | exact |
+//! | a power loss, or a run of version 0.1.2 | perhaps older than the log |
+//!
+//! It is never ahead of an intact log, so a torn write is no evidence of a loss. A receipt that cannot be read or written is ignored.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, OpenOptions};
+use std::io;
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
+use std::time::SystemTime;
+
+use bytes::Bytes;
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::GroupId;
+use hivemind_core::internal::EntryId;
+use hivemind_core::wire::codec;
+use serde::{Deserialize, Serialize};
+
+use super::log_files::{Extent, Extents, LogFile, Queue, list_files};
+use super::record_files::lock;
+use super::snapshot_files::{LogOwner, SnapshotId};
+
+const SUFFIX: &str = ".receipt";
+const VERSION: u8 = 1;
+const MAX_BYTES: usize = 1 << 20;
+
+/// What a log has of one group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct GroupSummary {
+    pub(super) hard_state: Option<Bytes>,
+    pub(super) snapshot_id: Option<SnapshotId>,
+    pub(super) entry_count: usize,
+    pub(super) last_entry: Option<EntryId>,
+    /// The index of the last entry that changes the voters.
+    pub(super) last_voter_change: Option<u64>,
+}
+
+pub(super) type Summaries = BTreeMap<GroupId, GroupSummary>;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Receipt {
+    /// `None` in a log without groups.
+    pub(super) owner: Option<LogOwner>,
+    pub(super) files: Extents,
+    /// The groups after the last record of these files.
+    pub(super) groups: Summaries,
+}
+
+impl Receipt {
+    /// The receipt of the log in `dir`. It is empty if there is no valid one, or if the log has replaced all its files since.
+    pub(super) fn read(dir: &Path) -> io::Result<Receipt> {
+        let Some((log_id, path)) = list_files(dir, SUFFIX)?.pop() else { return Ok(Receipt::default()) };
+        let receipt = fs::read(path).ok().and_then(|bytes| Receipt::decode(&bytes, log_id)).unwrap_or_default();
+        let is_outdated = Queue::Append.files(dir)?.first() > receipt.files.keys().next_back();
+        Ok(if is_outdated { Receipt::default() } else { receipt })
+    }
+
+    /// Whether the log ends where the receipt does, but has other content. Then it lacks an old file.
+    pub(super) fn contradicts(&self, files: &Extents, groups: &Summaries) -> bool {
+        self.files.last_key_value() == files.last_key_value() && self.groups != *groups
+    }
+
+    fn encode(&self, log_id: u64) -> Vec<u8> {
+        let mut bytes = codec::encode(&(VERSION, log_id, self));
+        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+        bytes
+    }
+
+    /// The rest of a longer receipt may follow the checksum.
+    fn decode(bytes: &[u8], log_id: u64) -> Option<Receipt> {
+        let ((version, found_id, receipt), length) = codec::decode_prefix::<(u8, u64, Receipt), MAX_BYTES>(bytes).ok()?;
+        let (body, rest) = bytes.split_at(length);
+        let is_valid = version == VERSION && found_id == log_id && rest.starts_with(&crc32fast::hash(body).to_le_bytes());
+        is_valid.then_some(receipt)
+    }
+}
+
+/// The receipt of an open log, shared by the threads that write, clean and check it.
+#[derive(Debug)]
+pub(super) struct OpenReceipt {
+    path: PathBuf,
+    /// Is in the name and in the content, so that the receipt of another log is invalid here.
+    log_id: u64,
+    /// `None` if the disk had no room for it.
+    file: Option<File>,
+    content: Mutex<Receipt>,
+    /// Whether a file of the log may not match the receipt. Each check sets it anew.
+    pub(super) is_suspect: AtomicBool,
+}
+
+impl OpenReceipt {
+    /// `files` must be durable. The former receipt stays until [`OpenReceipt::save`].
+    pub(super) fn new(dir: &Path, files: Extents) -> io::Result<Self> {
+        let log_id = list_files(dir, SUFFIX)?.pop().map_or_else(new_log_id, |(log_id, _)| log_id);
+        let path = dir.join(format!("{log_id}{SUFFIX}"));
+        let content = Mutex::new(Receipt { files, ..Receipt::default() });
+        Ok(OpenReceipt { file: open(&path).ok(), path, log_id, content, is_suspect: AtomicBool::new(false) })
+    }
+
+    pub(super) fn current(&self) -> Receipt {
+        lock(&self.content).clone()
+    }
+
+    pub(super) fn add_file(&self, file: LogFile) {
+        lock(&self.content).files.insert(file, Extent::EMPTY);
+    }
+
+    pub(super) fn add_record(&self, file: LogFile, record: &[u8]) {
+        lock(&self.content).files.entry(file).and_modify(|extent| *extent = extent.with(record));
+    }
+
+    pub(super) fn remove_file(&self, file: LogFile) {
+        lock(&self.content).files.remove(&file);
+    }
+
+    pub(super) fn set_groups(&self, owner: LogOwner, groups: Summaries) {
+        let mut content = lock(&self.content);
+        content.owner = Some(owner);
+        content.groups = groups;
+    }
+
+    /// Writes the receipt without a sync. All its records must be durable, and its groups up to date.
+    pub(super) fn save(&self) {
+        if let Some(file) = &self.file {
+            let _older_receipt_stays = self.write_to(file);
+        }
+    }
+
+    /// Like [`OpenReceipt::save`], but durable.
+    pub(super) fn save_durably(&self) -> io::Result<()> {
+        let file = open(&self.path)?;
+        self.write_to(&file)?;
+        file.sync_data()?;
+        if self.file.is_none() {
+            atomic_file::sync_parent(&self.path)?;
+        }
+        Ok(())
+    }
+
+    fn write_to(&self, file: &File) -> io::Result<()> {
+        file.write_all_at(&lock(&self.content).encode(self.log_id), 0)
+    }
+}
+
+fn open(path: &Path) -> io::Result<File> {
+    OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path)
+}
+
+#[expect(clippy::disallowed_methods, reason = "the number only has to differ between logs")]
+fn new_log_id() -> u64 {
+    SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_nanos() as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_receipts_is_as_released() {
+        let record = [&(32_u64 << 8).to_be_bytes()[..], &24_u64.to_be_bytes(), b"entries:items..."].concat();
+        let files = [(LogFile { queue: Queue::Append, number: 2 }, Extent::EMPTY.with(&record))].into();
+        hivemind_types::testing::Format::new("log-receipt", VERSION)
+            .with::<Receipt>("Receipt")
+            .with_bytes("file", Receipt { files, ..Receipt::default() }.encode(7))
+            .assert_unchanged();
+    }
+}

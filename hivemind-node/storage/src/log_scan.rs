@@ -1,0 +1,106 @@
+//! Finds the valid records in the files of a damaged log, and the holes between them. It changes nothing.
+
+use std::ops::Range;
+use std::path::Path;
+use std::{fs, io};
+
+use super::log_files::{FILE_HEADER, LogFile, Queue, complete_record_length};
+use super::log_receipt::Receipt;
+use super::log_repair::{is_torn, newest_marked, written_length};
+
+/// The unit in which a disk loses or misplaces data, in bytes.
+const BLOCK: usize = 4096;
+
+/// A record or a hole.
+pub(super) struct Piece<'a> {
+    pub(super) queue: Queue,
+    /// `None` for a hole. A record has valid checksums, but the disk may have misplaced it.
+    pub(super) record: Option<&'a [u8]>,
+    /// Whether the receipt already says what it has changed.
+    pub(super) is_in_receipt: bool,
+}
+
+/// Visits all pieces in the order of their writes. A torn end is not a hole.
+pub(super) fn scan(dir: &Path, receipt: &Receipt, mut visit: impl FnMut(Piece<'_>)) -> io::Result<()> {
+    for queue in Queue::ALL {
+        let files = queue.files(dir)?;
+        let missing = |number| Piece { queue, record: None, is_in_receipt: receipt_end(receipt, LogFile { queue, number }) > 0 };
+        for (place, &file) in files.iter().enumerate() {
+            if place > 0 && files[place - 1].number + 1 != file.number {
+                // The receipt may end within the missing file.
+                visit(missing(file.number));
+            }
+            let content = fs::read(file.path(dir))?;
+            FileScan { file, content: &content, is_last: place + 1 == files.len() }.run(receipt_end(receipt, file), &mut visit);
+        }
+        let marked = newest_marked(dir, queue)?;
+        if files.last().is_none_or(|last| last.number < marked) && (marked > 0 || queue == Queue::Append) {
+            visit(missing(marked));
+        }
+    }
+    Ok(())
+}
+
+/// The offset up to which the receipt knows the changes in a file. A rewritten record changes nothing.
+fn receipt_end(receipt: &Receipt, file: LogFile) -> usize {
+    match receipt.files.last_key_value() {
+        Some((newest, _)) if file < *newest => usize::MAX,
+        Some((newest, extent)) if file == *newest => extent.end,
+        Some(_) | None => 0,
+    }
+}
+
+struct FileScan<'a> {
+    file: LogFile,
+    content: &'a [u8],
+    is_last: bool,
+}
+
+impl FileScan<'_> {
+    fn run(&self, receipt_end: usize, visit: &mut impl FnMut(Piece<'_>)) {
+        let queue = self.file.queue;
+        let records = self.records();
+        let receipt_end = if self.ends_with_block_of(receipt_end, &records) { usize::MAX } else { receipt_end };
+        let mut end = FILE_HEADER.len();
+        for record in records {
+            // No record that was written here crosses the end of the receipt.
+            if record.start < receipt_end && receipt_end < record.end {
+                continue;
+            }
+            if record.start > end {
+                visit(Piece { queue, record: None, is_in_receipt: record.start <= receipt_end });
+            }
+            end = record.end;
+            visit(Piece { queue, record: Some(&self.content[record]), is_in_receipt: end <= receipt_end });
+        }
+        let rest = self.content.get(end..).unwrap_or_default();
+        let is_whole = if self.is_last { is_torn(rest, end, self.file.signature()) } else { self.content.len() == end };
+        if !is_whole {
+            visit(Piece { queue, record: None, is_in_receipt: self.content.len() <= receipt_end });
+        }
+    }
+
+    /// Whether the block in which the receipt ends is damaged, and nothing follows it. The rest of that block shows no later write.
+    fn ends_with_block_of(&self, receipt_end: usize, records: &[Range<usize>]) -> bool {
+        let is_intact = receipt_end <= FILE_HEADER.len() || records.iter().any(|record| [record.start, record.end].contains(&receipt_end));
+        self.is_last && !is_intact && written_length(self.content).div_ceil(BLOCK) <= receipt_end.div_ceil(BLOCK)
+    }
+
+    fn records(&self) -> Vec<Range<usize>> {
+        let written = written_length(self.content);
+        let mut records = Vec::new();
+        let mut at = FILE_HEADER.len();
+        while at < written {
+            // A record begins with the highest byte of its length, which is zero.
+            if self.content[at] == 0
+                && let Some(length) = complete_record_length(&self.content[at..], self.file.signature())
+            {
+                records.push(at..at + length);
+                at += length;
+            } else {
+                at += 1;
+            }
+        }
+        records
+    }
+}

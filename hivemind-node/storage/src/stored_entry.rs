@@ -1,0 +1,67 @@
+//! The form in which raft-engine stores an entry.
+//!
+//! Each entry has a *link*: it names its log, and the term of the entry before it. With that, the entries in a damaged log can be joined
+//! again. Versions up to 0.1.2 write no link, and ignore it.
+
+use hivemind_core::ids::GroupId;
+use hivemind_core::storage::RaftEntry;
+use hivemind_core::wire::codec;
+use raft::eraftpb::Entry;
+use serde::{Deserialize, Serialize};
+
+use super::scramble::scramble;
+use super::snapshot_files::LogOwner;
+
+/// Identifies the log of one group on one member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LogTag([u8; 4]);
+
+impl LogTag {
+    pub(super) fn of(owner: LogOwner, group: GroupId) -> Self {
+        LogTag(crc32fast::hash(&codec::encode(&(owner, group))).to_le_bytes())
+    }
+
+    /// Whether an entry names another log.
+    pub(super) fn rejects(self, stored: &Entry) -> bool {
+        Link::of(stored).is_some_and(|link| link.log != self)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Link {
+    pub(super) log: LogTag,
+    pub(super) previous_term: u64,
+}
+
+impl Link {
+    pub(super) fn of(stored: &Entry) -> Option<Link> {
+        codec::decode::<Link, 32>(&stored.context).ok()
+    }
+}
+
+/// Encodes consecutive entries. `link` is that of the first one.
+pub(super) fn encode_entries(entries: &[RaftEntry], mut link: Link) -> Vec<Entry> {
+    let encode = |entry: &RaftEntry| {
+        let context = codec::encode(&link).into();
+        link.previous_term = entry.term;
+        Entry { index: entry.index, term: entry.term, data: scramble(entry.index, &entry.bytes).into(), context, ..Entry::default() }
+    };
+    entries.iter().map(encode).collect()
+}
+
+pub(super) fn decode_entry(stored: Entry) -> RaftEntry {
+    RaftEntry { index: stored.index, term: stored.term, bytes: scramble(stored.index, &stored.data).into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::ids::{ClusterId, NodeId};
+
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_links_is_as_released() {
+        let tag = LogTag::of(LogOwner { cluster: ClusterId(1), node: NodeId::new(1, 2) }, GroupId(3));
+        hivemind_types::testing::Format::new("entry-link", 1_u8).with::<Link>("Link").with_bytes("tag", tag.0).assert_unchanged();
+    }
+}
