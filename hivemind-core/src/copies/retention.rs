@@ -125,6 +125,17 @@ impl RegionCopies {
         self.store_copies(|_| true);
     }
 
+    /// Keeps all copies until an operator deletes them, because their groups may have lost acknowledged records.
+    pub(crate) fn keep_all_as_differing(&mut self, mut control: Option<ControlCopy>, host: &mut HostAccess<'_>) {
+        self.remember_region_labels(&host.view());
+        let groups: Vec<GroupId> = [GLOBAL].into_iter().chain(host.view().own_groups()).collect();
+        for group in groups {
+            if let Some((label, data)) = self.freeze(group, host) {
+                self.set_differing_copy_aside(group, label.end, &*data, control.take(), &host.view());
+            }
+        }
+    }
+
     /// Sets aside the copy of `global`, and the copies of groups whose ids the next generation will use again. Such groups
     /// exist if the node has followed another recovery with the same number.
     pub(crate) fn set_copies_aside_for(&mut self, recovery: &Recovery, control: Option<ControlCopy>, host: &mut HostAccess<'_>) {

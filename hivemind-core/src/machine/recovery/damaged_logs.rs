@@ -50,6 +50,8 @@ impl Machine {
         }
         let report = Report::Phase("the other voters have lost changes that this voter has; it joins again under a new id".into());
         self.out.reports.push_back(report);
+        let control = self.control_copy();
+        self.with_copies(|copies, host| copies.keep_all_as_differing(control, host));
         self.rejoin();
     }
 
