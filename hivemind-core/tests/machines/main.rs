@@ -12,6 +12,7 @@ mod commit_notices;
 mod completeness;
 mod damaged_copies;
 mod damaged_frames;
+mod differing_copies;
 mod enrollment;
 mod feature_rollout;
 mod features;

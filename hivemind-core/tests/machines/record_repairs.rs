@@ -21,7 +21,7 @@ use crate::network::{Network, seconds};
 use crate::record_files::{cluster, records, storage_problems, verify, write};
 use crate::regions::{commit, put_within};
 
-fn table() -> StreamName {
+pub(crate) fn table() -> StreamName {
     StreamName::new("kv").expect("a valid name")
 }
 
@@ -43,7 +43,7 @@ fn request(net: &mut Network, at: &str, input: impl FnOnce(RequestId) -> Input) 
     net.nodes[at].replies[&request].clone()
 }
 
-fn propose(net: &mut Network, command: Vec<u8>) -> GroupOutcome {
+pub(crate) fn propose(net: &mut Network, command: Vec<u8>) -> GroupOutcome {
     let reply = request(net, "v1", |request| Input::ProposeToGroup { request, group: GLOBAL, command: command.into() });
     let Reply::GroupOutcome(outcome) = reply else { panic!("{reply:?}") };
     outcome
@@ -70,7 +70,7 @@ fn give_up(net: &mut Network, key: u8) -> bool {
     matches!(outcome, GroupOutcome::Applied { result, .. } if result == codec::encode(&RegionResult::Done))
 }
 
-fn assert_whole(net: &Network, voters: &[&str]) {
+pub(crate) fn assert_whole(net: &Network, voters: &[&str]) {
     for name in voters {
         assert_eq!(net.machine(name).copy_progress(GLOBAL), None, "{name}: {:?}", storage_problems(net, name));
         assert!(verify(net, name) && records(net, name) == records(net, "v1"), "{name}");

@@ -1,0 +1,157 @@
+//! Voters whose copy differs from those of the others, and transfers of records that are deleted meanwhile.
+
+use std::time::Duration;
+
+use hivemind_core::groups::ReplicatedData as _;
+use hivemind_core::ids::RequestId;
+use hivemind_core::machine::{Input, Reply};
+use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, Subject};
+use hivemind_core::wire::codec;
+use hivemind_records::later::{self, LaterCommand};
+
+use crate::damaged_copies::VOTERS;
+use crate::network::{Network, seconds};
+use crate::record_files::cluster;
+use crate::record_repairs::{assert_whole, propose, table};
+use crate::regions::put_within;
+
+const RIGHT: &str = "genuine";
+const WRONG: &str = "altered";
+
+fn place_of(text: &str, bytes: &[u8]) -> Option<usize> {
+    bytes.windows(text.len()).position(|window| window == text.as_bytes())
+}
+
+fn put(net: &mut Network, key: &str, body: impl Into<bytes::Bytes>) {
+    assert!(put_within(net, ("v1", GLOBAL), key, body.into(), Duration::from_millis(200)));
+}
+
+/// After a purge, each running voter replaces its snapshot, and erases its log on disk.
+fn purge(net: &mut Network, key: &str) {
+    let key = Subject::new(key).expect("a valid key");
+    propose(net, later::encode(&LaterCommand::Purge { stream: table(), key, author: "v1".into() }));
+}
+
+fn restart(net: &mut Network, names: &[&str]) {
+    for name in names {
+        net.kill(name);
+        net.restart(name);
+    }
+    net.run(seconds(4));
+}
+
+/// Stops `v3`, and changes the value with the revision 61 in its snapshot.
+fn cluster_with_wrong_value() -> Network {
+    let mut net = cluster(&VOTERS);
+    put(&mut net, "colour", RIGHT);
+    purge(&mut net, "k59");
+    net.kill("v3");
+    let disk = &mut net.node_mut("v3").disk;
+    let mut log = disk.take_log(GLOBAL).expect("a log");
+    let snapshot = log.snapshot.as_mut().expect("a snapshot");
+    let mut bytes = snapshot.bytes.to_vec();
+    let place = place_of(RIGHT, &bytes).expect("a small record stays in the manifest");
+    bytes[place..place + WRONG.len()].copy_from_slice(WRONG.as_bytes());
+    snapshot.bytes = bytes.into();
+    disk.add_logs([(GLOBAL, log)]);
+    net
+}
+
+/// A read at `v3` that needs no quorum.
+fn read(net: &mut Network, revision: u64) -> Option<bytes::Bytes> {
+    let request = RequestId(net.nodes["v3"].replies.len() as u64 + 60_000);
+    let query = codec::encode(&RegionQuery::Exact { stream: table(), revisions: vec![Revision(revision)] }).into();
+    net.handle("v3", Input::QueryGroup { request, group: GLOBAL, query, is_linearizable: false });
+    for _ in 0..300 {
+        net.run(Duration::from_millis(100));
+        if let Some(Reply::GroupAnswer(answer)) = net.nodes["v3"].replies.get(&request) {
+            return answer.clone();
+        }
+    }
+    panic!("no reply");
+}
+
+fn copies_set_aside(net: &Network) -> Vec<String> {
+    net.machine("v3").region_copies().copies.iter().filter(|copy| !copy.is_in_use).map(|copy| copy.id()).collect()
+}
+
+fn assert_mended_and_set_aside(net: &mut Network) {
+    assert_whole(net, &VOTERS);
+    assert!(read(net, 61).is_some_and(|answer| place_of(RIGHT, &answer).is_some()));
+    let [id] = &copies_set_aside(net)[..] else { panic!("one copy is set aside") };
+    let (_, backup) = net.machine("v3").backup_of_copy(id).expect("the copy can be saved");
+    assert!(place_of(WRONG, &backup.encode().snapshots[&GLOBAL]).is_some());
+
+    net.isolate("v3", true);
+    restart(net, &["v3"]);
+    assert!(net.machine("v3").backup().is_ok(), "a mended copy stays mended");
+}
+
+#[test]
+fn a_voter_that_differs_serves_no_wrong_value_also_after_a_restart_and_keeps_its_id() {
+    let mut net = cluster_with_wrong_value();
+    net.restart("v3");
+    let is_found = |_: &u32| {
+        net.run(Duration::from_millis(5));
+        !copies_set_aside(&net).is_empty()
+    };
+    (0..6_000).find(is_found).expect("a comparison follows the start");
+    let node = net.node("v3");
+    net.isolate("v3", true);
+    net.run(seconds(5));
+    assert!(read(&mut net, 1).is_some(), "other records are served");
+    for _ in 0..2 {
+        assert_eq!(read(&mut net, 61), None);
+        assert!(net.machine("v3").backup().is_err());
+        restart(&mut net, &["v3"]);
+    }
+
+    net.isolate("v3", false);
+    net.sent_frames = Some(Vec::new());
+    net.run(seconds(20));
+    assert!(net.sent_frames.take().unwrap().iter().all(|(_, frame)| frame.len() < 20_000), "no other record was sent");
+    assert_eq!(net.node("v3"), node);
+    assert_mended_and_set_aside(&mut net);
+}
+
+#[test]
+fn catching_up_never_installs_a_record_that_the_leader_does_not_have() {
+    let mut net = cluster_with_wrong_value();
+    purge(&mut net, "k58");
+    restart(&mut net, &["v1", "v2"]);
+    net.restart("v3");
+    let has_caught_up = |_: &u32| {
+        net.run(Duration::from_millis(50));
+        net.machine("v3").repair_counts(GLOBAL).catch_ups > 0
+    };
+    (0..600).find(has_caught_up).expect("the log does not reach the voter");
+    net.run(Duration::from_millis(10));
+    let mut content = Vec::new();
+    net.machine("v3").group_data::<Region>(GLOBAL).unwrap().encode_part(&mut Default::default(), usize::MAX, &mut content);
+    assert_eq!(place_of(WRONG, &content), None);
+    net.run(seconds(15));
+    assert_mended_and_set_aside(&mut net);
+}
+
+#[test]
+fn a_voter_without_room_does_not_wait_for_records_that_are_deleted_since() {
+    // A large part of the region is deleted, or a small one.
+    for kept in [0, 14] {
+        let mut net = cluster(&VOTERS);
+        (0..kept).for_each(|number| put(&mut net, &format!("kept{number}"), vec![1; 500_000]));
+        purge(&mut net, "k59");
+        net.kill("v3");
+        (0..4).for_each(|_| put(&mut net, "large", vec![2; 500_000]));
+        purge(&mut net, "k58");
+        restart(&mut net, &["v1", "v2"]);
+        let files = net.disk("v3").files;
+        files.set_capacity(Some(files.bytes() + 100_000));
+        net.restart("v3");
+        net.run(seconds(4));
+        assert!(net.machine("v3").region_transfer(GLOBAL).is_some(), "the transfer waits for room");
+        purge(&mut net, "large");
+        net.run(seconds(6));
+        assert_whole(&net, &VOTERS);
+        assert!(copies_set_aside(&net).is_empty());
+    }
+}
