@@ -36,6 +36,7 @@ fn the_encoding_of_frames_is_as_released() {
     Format::with_cluster_state("frames", frame::VERSION, &cluster_state())
         .with::<Header>("Header")
         .with::<NodeMessage>("Message")
+        .with_added_variant("Message::Comparison", crate::wire::feature::V0_1_3)
         .with::<GroupOutcome>("GroupOutcome")
         .with::<ClusterSnapshot>("ClusterSnapshot")
         .with::<RegionQuery>("RegionQuery")

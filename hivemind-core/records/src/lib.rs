@@ -51,7 +51,9 @@ pub use state::snapshot::files_of_snapshot;
 pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
+    pub use crate::model::effect_hash::EffectHash;
     pub use crate::region::checksums::{allow_bound_files, assume_intact_files, keys_with_wrong_values};
+    pub use crate::region::state::effects_of;
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
     pub use crate::repair::digest_exchange::SnapshotSource;

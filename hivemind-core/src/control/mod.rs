@@ -73,6 +73,7 @@ use crate::context::{Context, DropReason, Report};
 use crate::ids::{ClusterId, Epoch, GroupId, Index, NodeId, NodeName, ProposalId, PublicKey};
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::ControlGroupMessage;
+use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::raft::configuration::Configuration;
 use crate::raft::{GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _};
 use crate::settings::ControlSettings;
@@ -278,6 +279,20 @@ impl ControlPlane {
             self.report_dropped(from, reason, ctx);
         }
         self.process(ctx);
+    }
+
+    /// Call this once the cluster has the feature `v0-1-3`.
+    pub(crate) fn enable_comparison(&mut self) {
+        self.group.has_digests = true;
+    }
+
+    /// See [`RaftGroup::handle_comparison`].
+    pub(crate) fn handle_comparison(&mut self, from: NodeId, message: ComparisonMessage, ctx: &mut Context<'_>) {
+        self.group.handle_comparison(from, message, ctx);
+    }
+
+    pub(crate) fn comparison_status(&self) -> Option<ComparisonStatus> {
+        self.group.comparison_status()
     }
 
     /// Reports an invalid message. If the sender's key is unknown, the report contains a zero key.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::NodeId;
+use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
 
 /// What a voter has answered about its copy.
@@ -47,6 +48,7 @@ pub struct GroupHealth {
     pub(crate) copies: BTreeMap<NodeId, CopyState>,
     /// What voters and learners have said about their transfers and repairs.
     pub(crate) reports: BTreeMap<NodeId, CopyReport>,
+    pub(crate) comparisons: BTreeMap<NodeId, ComparisonStatus>,
 }
 
 impl GroupHealth {
@@ -61,6 +63,7 @@ impl GroupHealth {
             leader: None,
             copies: BTreeMap::new(),
             reports: BTreeMap::new(),
+            comparisons: BTreeMap::new(),
         }
     }
 
@@ -137,6 +140,11 @@ impl GroupHealth {
     fn current<'a>(&'a self, voters: &'a BTreeSet<NodeId>) -> impl Iterator<Item = &'a NodeId> {
         voters.iter().filter(|voter| self.copy(**voter) == Some(CopyState::Current))
     }
+}
+
+/// What the voters have said about the comparison of their copies. Empty if the group is not compared.
+pub fn surveyed_comparisons(health: &GroupHealth) -> &BTreeMap<NodeId, ComparisonStatus> {
+    &health.comparisons
 }
 
 fn majority(voters: &BTreeSet<NodeId>) -> usize {

@@ -28,7 +28,7 @@ mod environment;
 mod failures;
 mod frozen_copy;
 mod group;
-mod health;
+pub(crate) mod health;
 mod installed_group;
 mod installed_lifecycle;
 mod leader_moves;
@@ -78,6 +78,7 @@ use crate::context::Context;
 use crate::ids::{GroupId, NodeId, RequestId};
 use crate::message::{GroupOutcome, GroupRequest};
 use crate::node_message::PeerMessage;
+use crate::node_message::comparison::ComparisonMessage;
 pub use crate::node_message::copy_report::CopyProgress;
 pub use crate::raft::RepairCounts;
 pub use crate::raft::{LogEnd, SnapshotError};
@@ -211,6 +212,15 @@ impl Groups {
         let is_allowed = cluster_state.is_voter(from) || group.members.contains_key(&from);
         if is_allowed && group.is_leader() && group.members.get(&target) == Some(&VotingStatus::Voter) {
             self.handle(id, ReplicaInput::TransferLeadership { target });
+        }
+    }
+
+    /// Passes a message about the comparison of copies to the replica.
+    pub(crate) fn handle_comparison(&mut self, from: NodeId, id: GroupId, message: ComparisonMessage) {
+        // A digest can be large, so those of other members must not wait for the worker.
+        let is_in_group = self.overview().configuration(id).is_some_and(|configuration| configuration.contains(from));
+        if is_in_group || matches!(message, ComparisonMessage::Request { .. }) {
+            self.handle(id, ReplicaInput::Comparison { from, message });
         }
     }
 

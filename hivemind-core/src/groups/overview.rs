@@ -9,6 +9,7 @@ use super::group::{FailureKind, Group};
 use super::replica::ReplicaStatus;
 use crate::cluster_state::ClusterState;
 use crate::ids::{GroupId, Index, NodeId};
+use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
 use crate::raft::RepairCounts;
 use crate::raft::configuration::Configuration;
@@ -137,6 +138,15 @@ impl<'a> Overview<'a> {
 
     pub(crate) fn repair_counts(self, id: GroupId) -> RepairCounts {
         self.replica(id).map(|status| status.repair_counts).unwrap_or_default()
+    }
+
+    pub(crate) fn comparison(self, id: GroupId) -> Option<&'a ComparisonStatus> {
+        self.replica(id)?.comparison.as_ref()
+    }
+
+    /// The groups that this node compares, with their names.
+    pub(crate) fn comparisons(self) -> impl Iterator<Item = (GroupId, &'a str, &'a ComparisonStatus)> {
+        self.groups.iter().filter_map(|(id, group)| Some((*id, group.name.as_str(), group.replica.status.comparison.as_ref()?)))
     }
 
     /// What this node answers about its copy in a survey.

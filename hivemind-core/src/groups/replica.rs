@@ -21,6 +21,7 @@ use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupRequest};
 use crate::node_message::EncodedPeerMessage;
+use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::raft::configuration::Configuration;
 use crate::raft::{LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
 use crate::settings::Settings;
@@ -41,6 +42,10 @@ pub(super) enum ReplicaInput {
     Peer {
         from: NodeId,
         message: EncodedPeerMessage,
+    },
+    Comparison {
+        from: NodeId,
+        message: ComparisonMessage,
     },
     /// Raft's clock advances. The leader also compares its voters with those of the control plane.
     Tick {
@@ -81,7 +86,11 @@ impl ReplicaInput {
             }
             input => matches!(
                 input,
-                ReplicaInput::Peer { .. } | ReplicaInput::Tick { .. } | ReplicaInput::Query { .. } | ReplicaInput::Inquiry(_)
+                ReplicaInput::Peer { .. }
+                    | ReplicaInput::Comparison { .. }
+                    | ReplicaInput::Tick { .. }
+                    | ReplicaInput::Query { .. }
+                    | ReplicaInput::Inquiry(_)
             ),
         }
     }
@@ -103,6 +112,7 @@ impl ReplicaInput {
                 }
                 ReplicaInput::Query { query, .. } => query.body.len(),
                 ReplicaInput::Message { .. }
+                | ReplicaInput::Comparison { .. }
                 | ReplicaInput::ReadIndex(_)
                 | ReplicaInput::Inquiry(_)
                 | ReplicaInput::TransferLeadership { .. } => 0,
@@ -135,6 +145,8 @@ pub(super) struct ReplicaStatus {
     /// See [`RaftGroup::loss`].
     pub(super) loss: Option<LogLoss>,
     pub(super) repair_counts: RepairCounts,
+    /// `None` unless the copies are compared.
+    pub(super) comparison: Option<ComparisonStatus>,
     /// Whether the copy has damage besides the records that no voter can read, as of the last tick.
     pub(super) is_in_repair: bool,
     /// `None` unless a transfer or repair is going on.

@@ -455,6 +455,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 self.propose_due_command(ctx);
                 self.answer_queries(ctx);
             }
+            ReplicaInput::Comparison { from, message } => group.handle_comparison(from, message, ctx),
             ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
             ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
@@ -539,6 +540,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             loss: group.loss(),
             repair_counts: group.repair_counts,
             is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
+            comparison: group.comparison_status(),
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
             file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_records::internal::{EffectHash, effects_of};
 use hivemind_records::store::{File, FileBacked, FileId, ReadError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -58,6 +59,9 @@ struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>
     /// It follows the other fields in a snapshot.
     #[serde(skip)]
     batches: DuplicateFilter,
+    /// The sum of the hashes of all results since this node has loaded the state.
+    #[serde(skip)]
+    result_effects: u64,
 }
 
 /// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
@@ -113,6 +117,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
             forgotten: BoundedMap::default(),
             configuration: Configuration::of_voters(voters.clone()),
             batches: DuplicateFilter::default(),
+            result_effects: 0,
         };
         ReplicatedState { data, replication }
     }
@@ -152,6 +157,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         let end = Index(replication.position.0 + commands.len() as u64);
         self.data.try_apply_all(commands, replication.log_time, &mut |result| {
             replication.position = replication.position.next();
+            EffectHash::new(replication.position.0).bytes(result).add_to(&mut replication.result_effects);
             on_result(&result[..result.len().min(D::MAX_RESULT_BYTES)]);
         })?;
         assert_eq!(replication.position, end, "each command has one result");
@@ -279,6 +285,11 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         if completed.is_err() {
             *outcome = NotApplied::Unknown.into();
         }
+    }
+
+    /// Only regions are compared: the snapshots of a program's equal states need not have equal bytes.
+    fn effects(&self) -> Option<u64> {
+        Some(effects_of(self.region()?)?.wrapping_add(self.replication.result_effects))
     }
 
     fn log_time(&self) -> Timestamp {

@@ -70,7 +70,7 @@ mod lifecycle;
 mod recovery;
 mod requests;
 mod returning_hosts;
-mod routing;
+pub(crate) mod routing;
 mod view_builder;
 
 use std::collections::BTreeMap;
@@ -181,6 +181,8 @@ pub struct Machine {
     requests: ControlClient,
     confirmations: VoterConfirmations,
     surveys: Surveys,
+    /// How often operators have asked this node to compare a copy.
+    requested_verifications: u64,
     /// See `lifecycle/legacy_groups.rs`.
     awaits_founders: bool,
 
@@ -312,6 +314,7 @@ impl Machine {
                 return None;
             }
             MachineInput::RequestRegionLeader { group, target } => self.groups.request_leader(group, target, &mut context!(self)),
+            MachineInput::CompareCopies { group, trusted } => self.request_comparison(group, trusted),
             MachineInput::StartSurvey => {
                 let id = self.begin_survey();
                 answer = Some(InputAnswer::SurveyStarted(id));

@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod channel;
+pub(crate) mod comparison;
 pub(crate) mod copy_report;
 pub(crate) mod items;
 mod peer;
@@ -11,6 +12,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use self::channel::{Request, Response};
+use self::comparison::ComparisonMessage;
 pub(crate) use self::peer::{EncodedPeerMessage, PeerMessage};
 pub(crate) use self::site::SiteMessage;
 use crate::control_outcome::ControlOutcome;
@@ -44,6 +46,10 @@ pub(crate) enum NodeMessage {
         message: GroupMessage<GroupRequest, GroupOutcome>,
     },
     Runs(RunsMessage),
+    Comparison {
+        group: GroupId,
+        message: ComparisonMessage,
+    },
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     #[serde(skip)]

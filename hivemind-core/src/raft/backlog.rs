@@ -186,7 +186,7 @@ impl<S: StateMachine> RaftGroup<S> {
             && let Some((index, entry)) = self.backlog.entries.pop_front()
         {
             debug_assert_eq!(index, self.raft.applied_index() + 1, "entries are applied in their order");
-            match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(&entry, result, ctx)) {
+            match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(index, &entry, result, ctx)) {
                 Ok(()) => {
                     self.raft.set_applied_index(index);
                     if let Some(checkpoint) = &mut self.backlog.checkpoint {
@@ -244,10 +244,11 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    fn apply_entry(&mut self, entry: &EntryContent, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+    fn apply_entry(&mut self, index: u64, entry: &EntryContent, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+        let effects_before = self.effects();
         let mut voters = BTreeSet::new();
         match entry {
-            EntryContent::Nothing => {}
+            EntryContent::Nothing | EntryContent::ComparisonMarker => {}
             EntryContent::Unknown => return Err(Halt::Unknown),
             EntryContent::Command(bytes) => self.apply_encoded(bytes, result, ctx)?,
             EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint => {
@@ -261,6 +262,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if !voters.is_empty() {
             self.members.departed_voters = &voters - &self.needed_voters();
         }
+        self.note_effects(index, entry, effects_before, ctx.now.time);
         Ok(())
     }
 

@@ -30,7 +30,6 @@ pub(crate) struct DifferingState<S: StateMachine> {
 
 impl<S: StateMachine> RaftGroup<S> {
     /// The state has differed at an index from that of the voters in `majority`.
-    #[allow(dead_code, reason = "the rounds of comparison call it")]
     pub(crate) fn distrust(&mut self, index: u64, difference: &Difference, majority: BTreeSet<NodeId>) {
         if index < self.backlog.base || !self.has_other_voters() {
             return;
@@ -51,7 +50,6 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// An operator has chosen this copy, although it differs.
-    #[allow(dead_code, reason = "the rounds of comparison call it")]
     pub(crate) fn trust_again(&mut self) {
         if self.backlog.majority.take().is_none() {
             return;

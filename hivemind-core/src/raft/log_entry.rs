@@ -11,6 +11,8 @@ use crate::wire::event::VotingStatus;
 
 /// The context of an early entry begins with this. Others have the id of their proposal there, which cannot begin with the first byte.
 const EARLY: &[u8] = b"\xffearly";
+/// The context of an empty entry at which the voters compare their copies.
+pub(super) const COMPARISON_MARKER: &[u8] = b"\xffcomparison";
 
 /// The context of an entry whose command is applied before the entry with this index, instead of in its own place.
 pub(super) fn early_context(before: u64) -> Vec<u8> {
@@ -30,6 +32,8 @@ pub(crate) enum EntryContent {
     LeaveJoint,
     /// An entry without an effect in its place, such as the first one of a new leader.
     Nothing,
+    /// Like `Nothing`. The voters compare the states that they have at this entry.
+    ComparisonMarker,
     /// A configuration change that this build does not know.
     Unknown,
 }
@@ -38,6 +42,7 @@ pub(crate) enum EntryContent {
 pub(crate) fn decode(entry: Entry) -> (u64, EntryContent) {
     let time = Timestamp(entry.context[..].try_into().map_or(0, u64::from_be_bytes));
     let content = match entry.get_entry_type() {
+        EntryType::EntryNormal if entry.data.is_empty() && entry.context == COMPARISON_MARKER => EntryContent::ComparisonMarker,
         EntryType::EntryNormal if entry.data.is_empty() || applies_before(&entry).is_some() => EntryContent::Nothing,
         EntryType::EntryNormal => EntryContent::Command(entry.data.clone()),
         EntryType::EntryConfChange => {
@@ -91,6 +96,11 @@ fn to_single_change(change: VotingChange) -> ConfChangeSingle {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_encoding_of_comparison_markers_is_as_released() {
+        hivemind_types::testing::Format::new("comparison-marker", 1_u8).with_bytes("context", COMPARISON_MARKER).assert_unchanged();
+    }
 
     #[test]
     fn the_encoding_of_configuration_changes_is_as_released() {

@@ -40,7 +40,7 @@ impl<S: StateMachine> LogTail<'_, S> {
     ) -> Result<S, ReadError> {
         for entry in self.raft.unapplied_entries() {
             match entry {
-                EntryContent::Nothing => {}
+                EntryContent::Nothing | EntryContent::ComparisonMarker => {}
                 EntryContent::Command(bytes) => match codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes) {
                     Ok(proposal) => {
                         let proposal = convert(&state, proposal);

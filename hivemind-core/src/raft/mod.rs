@@ -38,6 +38,7 @@
 mod backlog;
 pub(crate) mod client;
 mod commit_notice;
+mod comparison;
 mod config;
 pub(crate) mod configuration;
 mod contacts;
@@ -82,6 +83,7 @@ use raft::eraftpb::HardState;
 
 use backlog::Backlog;
 use commit_notice::CommitNotice;
+use comparison::Comparison;
 use contacts::Contacts;
 pub(crate) use difference::DifferingState;
 use forwarders::Forwarders;
@@ -131,6 +133,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     /// Committed entries that [`RaftGroup::process_log`] has left.
     backlog: Backlog<S>,
     commit_notice: CommitNotice,
+    comparison: Comparison<S>,
     clock: LogClock,
     /// The last proposal that sets the log clock back.
     clock_correction: Option<ProposalId>,
@@ -145,7 +148,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     receiver: Option<StateReceiver<S>>,
     /// Whether the other voters know all [`PeerMessage`](crate::node_message::PeerMessage)s.
     pub(crate) has_peer_messages: bool,
-    /// Whether the other voters can take the digest of a snapshot.
+    /// Whether the other voters can take digests, to compare copies and snapshots.
     pub(crate) has_digests: bool,
     differing_state: Option<Box<DifferingState<S>>>,
     renewal: Renewal,
@@ -248,6 +251,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.tend_backlog();
         self.await_large_frames(ctx);
         self.continue_snapshots(ctx);
+        self.tend_comparison(ctx);
         self.arm_tick(ctx);
     }
 

@@ -109,7 +109,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 let events = state.leave_joint_configuration();
                 self.change_configuration(&[], events, result);
             }
-            EntryContent::Nothing | EntryContent::Command(_) | EntryContent::Unknown => {}
+            EntryContent::Nothing | EntryContent::ComparisonMarker | EntryContent::Command(_) | EntryContent::Unknown => {}
         }
     }
 
@@ -135,6 +135,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.backlog = Backlog::new(index);
         self.backlog.entries = later_entries;
         self.snapshot_builder = None;
+        self.comparison.on_snapshot(self.raft.last_index().max(index));
         self.outputs.push_back(GroupOutput::SnapshotInstalled);
         let decided: Vec<(ProposalId, S::Outcome)> =
             self.pending.proposals.keys().filter_map(|id| Some((*id, state.known_outcome(*id, None)?))).collect();

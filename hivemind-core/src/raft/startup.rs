@@ -16,6 +16,7 @@ use raft::eraftpb::HardState;
 
 use super::backlog::Backlog;
 use super::commit_notice::CommitNotice;
+use super::comparison::Comparison;
 use super::contacts::Contacts;
 use super::forwarders::Forwarders;
 use super::log_clock::LogClock;
@@ -110,6 +111,7 @@ impl<S: StateMachine> RaftGroup<S> {
             node,
             reported_leader: (None, raft.term()),
             backlog: Backlog::new(raft.applied_index()),
+            comparison: Comparison::new(raft.last_index(), ctx.now.time),
             raft,
             state,
             pending: PendingRequests::new(ctx.rng.next()),

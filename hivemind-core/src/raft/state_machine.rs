@@ -58,6 +58,15 @@ pub(crate) trait StateMachine: Clone {
     /// Adds to an outcome what is sent, but too large to remember.
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
 
+    /// A wrapping sum that each entry changes alike on all voters. Its value may differ between them. `None` if the copies of this state
+    /// are not compared.
+    fn effects(&self) -> Option<u64>;
+
+    /// A clone without what may differ between correct copies.
+    fn compared_part(&self) -> Self {
+        self.clone()
+    }
+
     /// The time of the last applied command.
     fn log_time(&self) -> Timestamp;
 

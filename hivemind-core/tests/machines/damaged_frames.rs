@@ -150,8 +150,8 @@ impl Attack {
 }
 
 fn any_header(net: &mut Network) -> Header {
-    let (channel, bytes) = net.sent_frames.as_ref().and_then(|frames| frames.first()).expect("members send frames");
-    Frame::decode(bytes, *channel).expect("machines send valid frames").header
+    let mut frames = net.sent_frames.iter().flatten();
+    frames.find_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok()).expect("members send frames").header
 }
 
 /// Whether the attacker may send this frame, although it has a lasting effect: it ends a membership or a join.

@@ -232,6 +232,8 @@ fn capture_frames() -> Vec<(Channel, Bytes)> {
         net.run(seconds(2));
     }
     let mut sent = net.sent_frames.take().expect("it was set above");
+    // The corpus has only the messages that the released type knows.
+    sent.retain(|(channel, bytes)| Frame::decode(bytes, *channel).is_ok());
     sent.extend(frames_of_a_large_join(&sent));
     sent.extend(frames_of_voters(&sent));
     sent.extend(frames_of_large_stores(&sent));

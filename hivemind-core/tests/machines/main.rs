@@ -9,6 +9,7 @@ mod changed_settings;
 mod channel;
 mod clocks;
 mod commit_notices;
+mod comparison;
 mod completeness;
 mod damaged_copies;
 mod damaged_frames;

@@ -44,7 +44,7 @@ fn nodes_with_problem(net: &Network, kind: ProblemKind) -> Vec<&str> {
 /// The senders of all captured failure reports that name a member.
 fn reporters(net: &Network) -> Vec<&str> {
     let frames = net.captured.iter().flatten().filter(|captured| {
-        let message = Frame::decode(&captured.bytes, captured.channel).expect("frames decode").message;
+        let Some(Frame { message, .. }) = captured.released() else { return false };
         matches!(message, Message::Membership(MembershipMessage::FailureReport(report)) if report != Default::default())
     });
     frames.map(|captured| captured.from.as_str()).collect()

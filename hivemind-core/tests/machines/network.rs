@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::context::Report;
-use hivemind_core::frame::Channel;
+use hivemind_core::frame::{Channel, Frame};
 use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::{ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId};
 use hivemind_core::keys::{Keys, hash};
@@ -692,5 +692,12 @@ impl Network {
 
     pub(crate) fn phase(&self, name: &str) -> Option<Phase> {
         self.nodes[name].machine.as_ref().map(|machine| machine.status().phase)
+    }
+}
+
+impl CapturedFrame {
+    /// `None` if its message is newer than the released type.
+    pub(crate) fn released(&self) -> Option<Frame> {
+        Frame::decode(&self.bytes, self.channel).ok()
     }
 }

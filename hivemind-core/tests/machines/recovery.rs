@@ -369,7 +369,9 @@ fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, Cap
     for _ in 0..10_000 {
         net.run(Duration::from_micros(100));
         let is_grant = |frame: &CapturedFrame| matches!(decode(frame).message, Message::Admission(AdmissionMessage::Granted { .. }));
-        if let Some(grant) = net.captured.replace(Vec::new()).into_iter().flatten().find(is_grant) {
+        if let Some(grant) =
+            net.captured.replace(Vec::new()).into_iter().flatten().filter(|frame| frame.released().is_some()).find(is_grant)
+        {
             return (signed, grant);
         }
     }

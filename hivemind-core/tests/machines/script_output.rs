@@ -11,7 +11,8 @@ use protobuf::Message as _;
 use raft::eraftpb::MessageType;
 
 pub(crate) fn frame(bytes: &[u8], channel: Channel) -> Option<String> {
-    let frame = Frame::decode(bytes, channel).expect("machines send valid frames");
+    // The scripts show only the messages that the released type knows.
+    let frame = Frame::decode(bytes, channel).ok()?;
     let message = message(&frame.message)?;
     Some(format!("({} at {}) {message}", frame.header.from, frame.header.index))
 }

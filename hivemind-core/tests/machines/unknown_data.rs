@@ -106,7 +106,7 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
     net.captured = Some(Vec::new());
     net.run(seconds(1));
     let captured = net.captured.take().expect("it was set above");
-    let frame = captured.iter().rfind(|frame| frame.from == "v1").expect("it sends frames");
+    let frame = captured.iter().rfind(|frame| frame.from == "v1" && frame.released().is_some()).expect("it sends frames");
     let header = Frame::decode(&frame.bytes, frame.channel).expect("machines send valid frames").header;
     let position = net.machine("h1").status().position.expect("a member");
     let event = LogEvent { index: position.index.next(), payload: vec![UNKNOWN_VARIANT].into() };

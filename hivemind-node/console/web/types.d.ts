@@ -92,6 +92,12 @@ interface Voters {
   groups: { region?: string; has_quorum: boolean; tolerated_failures: number; copies: { member: MemberRef; state: string }[] }[];
   progress?: CopyProgress[];
   placements?: Placement[];
+  comparisons?: CopyComparison[];
+}
+interface CopyComparison {
+  region?: string;
+  equal_at_ms?: number;
+  last?: { differing: string[] };
 }
 interface Placement {
   region?: string;

@@ -61,6 +61,7 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("region recover", "eu --yes", 1),
     ("region salvage", "global --give-up --yes", 1),
     ("region salvage", "global --from cluster.backup", 1),
+    ("region verify", "eu --trust db1 --yes", 1),
     ("region delete-copy", "COPY --yes", 1),
     ("region delete", "global --yes", 1),
     ("region delete", "eu", 2),

@@ -61,6 +61,11 @@ fn hosts_get_their_sites_from_tokens_and_leaders_go_where_an_operator_wants() {
     wait_for(&first, "region show eu", "survives 1 more failure, or the loss of any one site");
     second.poll(&["problems"], |problems: &Value| !problems.to_string().contains("not_admitted"));
 
+    wait_for(&first, "region verify eu", "are equal");
+    wait_for(&second, "region verify --control-plane", "are equal");
+    wait_for(&second, "region show eu", "last found equal at");
+    wait_for(&first, "region verify eu --trust eu2", "nothing to choose");
+
     wait_for(&first, "leader transfer --region global", "is the leader of the region global");
     wait_for(&first, "leader transfer --region eu eu2", "eu2 is already the leader");
     wait_for(&first, "leader transfer --region us", "the region does not exist");

@@ -3,6 +3,7 @@
 mod attributes;
 mod config;
 mod delivery;
+pub(crate) mod effect_hash;
 mod lease;
 mod limits;
 mod names;

@@ -11,6 +11,7 @@ use crate::handlers::problems::Damage;
 use crate::handlers::room::Room;
 use crate::handlers::voters::{self, Answer, Question};
 use crate::model::{ConsumerStatus, DEFAULT_TABLE, Entry, Revision, RevisionSet, StreamConfig, StreamName, StreamStatus};
+use crate::request::Rules;
 use crate::request::queue::QueueReport;
 use crate::request::reply_parts::Loss;
 use crate::state::data::RegionData;
@@ -169,6 +170,13 @@ impl RegionState {
         }
         Ok(Applier { data: &mut self.data, jobs: self.jobs.as_deref_mut() })
     }
+}
+
+/// A wrapping sum that each command changes alike on all voters. `None` before the rules of `records-3`, because correct copies could
+/// differ until then.
+pub fn effects_of(region: &RegionState) -> Option<u64> {
+    let streams = &region.data.streams;
+    (streams.rules() >= Rules::Paced).then(|| streams.effects())
 }
 
 impl Default for RegionState {

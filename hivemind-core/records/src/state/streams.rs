@@ -7,6 +7,7 @@ use std::ops::Deref;
 use hivemind_types::time::Timestamp;
 
 use super::revisions::Revisions;
+use crate::model::effect_hash::EffectHash;
 use crate::model::{EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName, Subject};
 use crate::request::error::Fault;
 use crate::request::{Refusal, Rules};
@@ -31,6 +32,8 @@ pub(crate) struct Streams {
     consumer_bytes: u64,
     /// What has changed since [`Streams::take_changes`].
     changes: Vec<RegionTopic>,
+    /// The sum of the changes of [`Stream::effects`] since this node has loaded the region.
+    effects: u64,
 }
 
 impl Deref for Streams {
@@ -46,7 +49,7 @@ impl Streams {
     pub(super) fn new(by_name: StreamMap, revisions: Revisions, rules: Rules) -> Option<Self> {
         let bytes = by_name.values().map(Stream::bytes).try_fold(0, u64::checked_add)?;
         let consumer_bytes = by_name.values().map(Stream::consumer_bytes).sum();
-        Some(Streams { by_name, revisions, rules, bytes, consumer_bytes, changes: Vec::new() })
+        Some(Streams { by_name, revisions, rules, bytes, consumer_bytes, changes: Vec::new(), effects: 0 })
     }
 
     /// One empty stream, under the first rules.
@@ -54,7 +57,7 @@ impl Streams {
         let revisions = Revisions { last: stream.last, skipped: Vec::new() };
         let mut by_name = StreamMap::default();
         by_name.insert(name, stream);
-        Streams { by_name, revisions, rules: Rules::First, bytes: 0, consumer_bytes: 0, changes: Vec::new() }
+        Streams { by_name, revisions, rules: Rules::First, bytes: 0, consumer_bytes: 0, changes: Vec::new(), effects: 0 }
     }
 
     /// The last revision.
@@ -68,6 +71,13 @@ impl Streams {
 
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// A sum that each command changes alike on all voters.
+    pub(crate) fn effects(&self) -> u64 {
+        let mut sum = self.effects;
+        EffectHash::new(self.revision().0).number(self.len() as u64).number(self.consumer_bytes).add_to(&mut sum);
+        sum
     }
 
     pub(crate) fn are_consumers_full(&self) -> bool {
@@ -98,6 +108,7 @@ impl Streams {
         let stream = self.by_name.get_mut(name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })?;
         let bytes_before = stream.bytes();
         let removed_before = stream.removed_through;
+        let effects_before = stream.effects();
         // A snapshot comes from outside, so a change need only keep the consistency that it finds.
         let was_consistent = cfg!(debug_assertions) && stream.has_consistent_counts();
 
@@ -113,6 +124,7 @@ impl Streams {
             self.changes.extend(unblocked.map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())));
         }
         self.bytes = self.bytes + stream.bytes() - bytes_before;
+        self.effects = self.effects.wrapping_add(stream.effects().wrapping_sub(effects_before));
         changed
     }
 

@@ -59,6 +59,7 @@ impl Stream {
             // These follow from the rest, or last for one command.
             caught_up: _,
             written: _,
+            written_effects: _,
             chunk: _,
         } = self;
         let settings = (config, versions, is_upgraded, is_paced, summed_after);

@@ -4,6 +4,7 @@ mod catch_up;
 pub(crate) mod consumer;
 mod consumers;
 mod digest;
+mod effects;
 pub(crate) mod history;
 mod keys;
 mod lifetimes;
@@ -32,6 +33,7 @@ use self::lifetimes::Lifetimes;
 use self::record_chunk::RecordChunk;
 use self::record_map::Records;
 use self::stored::{Newest, StoredRecord};
+use crate::model::effect_hash::EffectHash;
 use crate::model::{
     Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record, Revision, RevisionSet, StreamConfig,
     StreamName, StreamStatus, Subject, SubjectFilter,
@@ -91,6 +93,8 @@ pub(crate) struct Stream {
     caught_up: OrdMap<Subject, OrdSet<StreamName>>,
     /// The subjects of the records that were written, until the region takes them. The limits may have removed these records already.
     pub(super) written: Vec<Subject>,
+    /// The sum of the hashes of all writes and renewals since this node has loaded the stream.
+    written_effects: u64,
     /// Has room only during a batch.
     pub(super) chunk: RecordChunk,
 }
@@ -121,6 +125,7 @@ impl Stream {
             consumers: OrdMap::new(),
             caught_up: OrdMap::new(),
             written: Vec::new(),
+            written_effects: 0,
             chunk: RecordChunk::default(),
         }
     }
@@ -419,6 +424,7 @@ impl Stream {
         }
         self.bytes += size;
         self.last = self.last.max(revision);
+        effects::hash_of(&record, attributes).add_to(&mut self.written_effects);
         self.records.map.add(revision, StoredRecord::new(self.next_ordinal, self.chunk.add(record), attributes));
         self.next_ordinal += 1;
         Ok(())
@@ -451,7 +457,9 @@ impl Stream {
         if found != revision || found == Revision(0) {
             return Err(Refusal::Conflict { subject: subject.clone(), found }.into());
         }
-        self.lifetimes.set(revision, Timestamp(now.0.saturating_add(lifetime_ms)))?;
+        let end = Timestamp(now.0.saturating_add(lifetime_ms));
+        self.lifetimes.set(revision, end)?;
+        EffectHash::new(revision.0).number(end.0).add_to(&mut self.written_effects);
         Ok(())
     }
 

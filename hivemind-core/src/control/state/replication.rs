@@ -1,9 +1,11 @@
 //! The replicated state as the state machine of the control plane's Raft group.
 
+use hivemind_records::internal::EffectHash;
 use hivemind_records::store::ReadError;
 
 use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
+use crate::bounded_map::BoundedMap;
 use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
@@ -57,6 +59,23 @@ impl StateMachine for ReplicatedState {
 
     fn known_outcome(&self, id: ProposalId, _command: Option<&ControlOperation>) -> Option<ControlOutcome> {
         self.recent_outcomes.get(&id).cloned()
+    }
+
+    /// The chain hash covers all events. The counts stand for what only the voters know.
+    fn effects(&self) -> Option<u64> {
+        let admission = &self.admission;
+        let mut hash = EffectHash::new(self.log_time.0);
+        for count in [admission.tokens.len(), admission.enrolled_keys.len(), admission.revoked_keys.len(), admission.drained_keys.len()] {
+            hash = hash.number(count as u64);
+        }
+        let mut sum = self.cluster_state.position().chain.prefix();
+        hash.add_to(&mut sum);
+        Some(sum)
+    }
+
+    /// The text of a refusal depends on the version that has applied its command.
+    fn compared_part(&self) -> Self {
+        ReplicatedState { recent_outcomes: BoundedMap::default(), ..self.clone() }
     }
 
     fn log_time(&self) -> Timestamp {

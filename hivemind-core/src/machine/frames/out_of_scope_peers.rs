@@ -80,6 +80,7 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
         | NodeMessage::Configs(_)
         | NodeMessage::Problems(_)
         | NodeMessage::Runs(_)
+        | NodeMessage::Comparison { .. }
         | NodeMessage::Group { .. }
         | NodeMessage::Peer { .. }
         | NodeMessage::Request { .. }

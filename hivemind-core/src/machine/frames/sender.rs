@@ -73,5 +73,6 @@ fn may_be_overtaken(message: &NodeMessage) -> bool {
             | NodeMessage::Configs(ConfigsMessage::Offer { .. })
             | NodeMessage::Problems(ProblemsMessage::Response(_))
             | NodeMessage::Runs(RunsMessage::Response { .. })
+            | NodeMessage::Comparison { .. }
     )
 }

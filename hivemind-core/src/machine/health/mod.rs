@@ -1,6 +1,7 @@
 //! Finds out how far the view and the clock can be trusted, and what an operator must repair.
 
 pub(crate) mod clock_monitor;
+mod comparison_problems;
 pub(super) mod completeness;
 pub(super) mod condition_monitor;
 pub(super) mod leader_heartbeat;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::comparison_problems::comparison_problems;
 use super::problem_monitor::MAX_LISTED;
 use super::region_problems::{name_of, region_problems};
 use super::site_problems;
@@ -129,6 +130,9 @@ impl Machine {
         self.copies.copy_problems(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Region, message));
         if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
+            for message in comparison_problems(self.node(), self.control.as_deref(), &self.groups, state) {
+                add(ProblemKind::Storage, message);
+            }
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
             if self.control.as_deref().is_some_and(ControlPlane::is_leader) {
                 site_problems::cut_off_sites(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));

@@ -13,4 +13,8 @@ pub fn assert_no_replica_panicked(machine: &Machine) {
         return;
     }
     assert_eq!(machine.groups.failures().panic(), None, "a replica has stopped");
+    let control = machine.control.as_ref().and_then(|control| control.comparison_status());
+    for status in machine.groups.overview().comparisons().map(|(_, _, status)| status).chain(&control) {
+        assert_eq!(status.failure, None, "a comparison has stopped");
+    }
 }

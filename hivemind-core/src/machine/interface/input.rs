@@ -241,6 +241,15 @@ pub enum MachineInput {
         /// The voter that should lead.
         target: NodeId,
     },
+    /// Asks the leader of a region or of the control plane to compare the copies now. It obeys the voters of the group and of the cluster.
+    /// The request can be lost. A survey shows the result.
+    #[doc(hidden)]
+    CompareCopies {
+        /// The Raft group.
+        group: GroupId,
+        /// The voter whose copy replaces the others if they differ and no majority agrees.
+        trusted: Option<NodeId>,
+    },
     /// Begins to ask the voters of all groups whether they could take part in a decision. Returns [`InputAnswer::SurveyStarted`].
     StartSurvey,
     /// Continues a survey. Repeat it every few milliseconds. Returns [`InputAnswer::Survey`].

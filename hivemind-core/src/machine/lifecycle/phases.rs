@@ -28,7 +28,7 @@ use crate::timers::Timer;
 use crate::view::ViewChanges;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::MAX_LACKING;
+use crate::wire::feature::{self, MAX_LACKING};
 
 impl Machine {
     /// Handles the answer to a request to join, to resume or to resync.
@@ -151,6 +151,9 @@ impl Machine {
         }
         if let Some(control) = &mut self.control {
             control.handle_view(log.cluster_state());
+            if log.cluster_state().has_feature(feature::V0_1_3) {
+                control.enable_comparison();
+            }
         }
         self.groups.set_cluster_state(log.cluster_state());
         self.with_copies(RegionCopies::update_regions);

@@ -176,6 +176,7 @@ impl Machine {
             requests: Default::default(),
             confirmations: Default::default(),
             surveys: Default::default(),
+            requested_verifications: 0,
             runs: Default::default(),
             awaits_founders: false,
             views: Default::default(),

@@ -19,6 +19,7 @@ use crate::groups::{CopyState, GroupHealth, Groups};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, Phase};
 use crate::message::GroupMessage;
+use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::own_membership::is_down;
 use crate::raft::configuration::Configuration;
@@ -73,6 +74,11 @@ impl Survey {
     /// Call this before the reads are sent, so that the report of a damaged copy arrives before their answers.
     fn ask_for_reports(&mut self, id: SurveyId, state: Option<&ClusterState>, ctx: &mut Context<'_>) {
         let Some(state) = state else { return };
+        if state.has_feature(feature::V0_1_3) {
+            for &(group, node) in &self.pending {
+                ComparisonMessage::StatusWanted { survey: id.0 }.send(group, node, ctx);
+            }
+        }
         if !state.has_feature(feature::RECORDS_3) {
             return;
         }
@@ -136,6 +142,7 @@ impl Surveys {
             }
             health.has_leader = health.copies.values().any(|copy| *copy == CopyState::Current);
             health.reports.clone_from(&asked.reports);
+            health.comparisons.clone_from(&asked.comparisons);
             health.leader = asked.leader;
             for (node, copy) in &mut health.copies {
                 if asked.reports.get(node).is_some_and(|report| report.is_impaired()) {
@@ -178,6 +185,16 @@ impl Surveys {
             _ => return false,
         }
         true
+    }
+
+    /// Records what a voter knows about the comparison of a group's copies.
+    pub(crate) fn record_comparison(&mut self, survey: u64, group: GroupId, from: NodeId, status: ComparisonStatus) {
+        if let Some(survey) = self.running.get_mut(&SurveyId(survey))
+            && let Some(health) = survey.groups.get_mut(&group)
+            && health.hosts().contains(&from)
+        {
+            health.comparisons.insert(from, status);
+        }
     }
 
     /// Sends a read to each voter of the control plane that has not answered. The leader answers through the voter that has forwarded the last read

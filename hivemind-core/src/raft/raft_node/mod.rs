@@ -251,7 +251,7 @@ impl<S: StateMachine> RaftNode<S> {
         let entries = self.raft.store().entries_above(self.applied_index).iter();
         entries.filter(|entry| entry.get_entry_type() != EntryType::EntryNormal).any(|entry| match log_entry::decode(entry.clone()).1 {
             EntryContent::ConfigurationChange(changes, _) => changes.iter().any(adds),
-            EntryContent::Command(_) | EntryContent::LeaveJoint | EntryContent::Nothing | EntryContent::Unknown => false,
+            _ => false,
         })
     }
 
@@ -473,6 +473,12 @@ impl<S: StateMachine> RaftNode<S> {
     /// Appends an entry without effect.
     pub(super) fn propose_nothing(&mut self) {
         let _refused_during_transfer = self.raft.propose(Vec::new(), Vec::new());
+    }
+
+    /// Appends an entry at which the voters compare their copies. Returns its index, unless raft-rs accepts none now.
+    pub(super) fn propose_marker(&mut self) -> Option<u64> {
+        self.raft.propose(log_entry::COMPARISON_MARKER.to_vec(), Vec::new()).ok()?;
+        Some(self.raft.raft.raft_log.last_index())
     }
 
     /// Appends a configuration change. Returns false if raft-rs accepts none now.

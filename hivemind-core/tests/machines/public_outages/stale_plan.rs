@@ -21,7 +21,7 @@ fn sent_configs(net: &mut Network, action: impl FnOnce(&mut Network)) -> Vec<Cap
     action(net);
     let captured = net.captured.take().expect("it was set above");
     let has_config = |captured: &CapturedFrame| {
-        let message = Frame::decode(&captured.bytes, captured.channel).expect("machines send valid frames").message;
+        let Some(Frame { message, .. }) = captured.released() else { return false };
         matches!(message, Message::Configs(ConfigsMessage::Offer { .. } | ConfigsMessage::Batch { .. }))
     };
     captured.into_iter().filter(has_config).collect()

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::comparison::CopyComparison;
 use super::members::{MemberRef, Voters};
 use super::placement::Placement;
 use super::regions::Region;
@@ -99,12 +100,15 @@ pub struct WithProgress<T> {
     /// The sites and the leader of each group.
     #[serde(default)]
     pub placements: Vec<Placement>,
+    /// When the copies of each group were compared. Empty without the feature `v0-1-3`.
+    #[serde(default)]
+    pub comparisons: Vec<CopyComparison>,
 }
 
 impl<T> WithProgress<T> {
     /// Adds the progress and the placements to a report.
     pub fn new(report: T, progress: Vec<CopyProgress>, placements: Vec<Placement>) -> Self {
-        WithProgress { report, progress, placements }
+        WithProgress { report, progress, placements, comparisons: Vec::new() }
     }
 }
 

@@ -8,6 +8,7 @@ mod actions;
 mod api_error_body;
 mod backup;
 mod ca;
+mod comparison;
 mod configs;
 mod credentials;
 mod daemon_settings;
@@ -49,6 +50,7 @@ pub use actions::{
 pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
 pub use backup::{BackupBody, BackupOptions};
 pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
+pub use comparison::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
 pub use configs::{
     Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, ListedInstance, Registration, SectionContent,
     SectionSummary, ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,

@@ -1,6 +1,7 @@
 //! Commands for the members, the voters, and who may join or use the cluster.
 
 pub(crate) mod ca;
+pub(crate) mod comparison;
 pub(crate) mod copy_progress;
 mod credential_text;
 pub(crate) mod credentials;

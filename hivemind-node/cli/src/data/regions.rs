@@ -9,6 +9,7 @@ use hivemind_client::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
 use tokio::time::{Instant, sleep};
 
+use crate::cluster::comparison::{self, VerifyArgs, describe_comparison};
 use crate::cluster::copy_progress::describe_progress;
 use crate::cluster::members::member_name;
 use crate::cluster::voters::describe_groups;
@@ -48,6 +49,9 @@ pub enum RegionSubcommand {
         #[arg(value_parser = RegionName::new)]
         name: RegionName,
     },
+    /// Compare the copies of the voters now. Exit status 1 if they differ, and 3 if one could not be compared
+    #[command(after_help = "Example:\n  hivemind region verify global\n  hivemind region verify --control-plane")]
+    Verify(VerifyArgs),
     /// Delete a region with all its records
     #[command(after_help = "Example:\n  hivemind region delete eu")]
     Delete {
@@ -98,6 +102,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, print
         RegionSubcommand::Create { name, voters } => create(client, name, *voters, printer).await,
         RegionSubcommand::List => list(client, printer).await,
         RegionSubcommand::Show { name } => show(client, name, printer).await,
+        RegionSubcommand::Verify(args) => comparison::verify(client, args, printer).await,
         RegionSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
         RegionSubcommand::Recover { name, copy, yes } => region_copies::recover(client, name, copy.as_deref(), *yes, printer).await,
         RegionSubcommand::Salvage(args) => salvage::run(client, args, printer).await,
@@ -122,12 +127,16 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
     let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
-    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, .. }| {
+    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, comparisons, .. }| {
         let row = |host: &RegionHost| {
             let voter = if host.voter { "yes" } else { "no" };
             vec![member_name(&host.member), voter.to_owned(), printer.state(host.state)]
         };
-        let group = format!("\n{}", describe_groups(group.as_slice(), placements));
+        let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
+        let mut group = format!("\n{}", describe_groups(group.as_slice(), placements));
+        if has_several_copies {
+            group.extend(comparisons.iter().map(describe_comparison));
+        }
         table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress)
     })?;
     note_missing_hosts(&found.report.region, printer);

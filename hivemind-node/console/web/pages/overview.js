@@ -12,10 +12,18 @@ import { liveInstances } from "../parts/instances.js";
 import { problemCard } from "../parts/problems.js";
 import { serviceTable, servicesOf } from "../parts/service-list.js";
 import { table } from "../table.js";
-import { badge, card, heading, pending, tile } from "../widgets.js";
+import { badge, card, heading, pending, tile, time } from "../widgets.js";
 
 /** @param {Voters["groups"][number]} group */
 const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, "failure") : "no quorum");
+
+/** When the copies of a group were last found equal. @param {Voters["groups"][number]} group @param {CopyComparison[]} comparisons */
+function foundEqual({ region, copies }, comparisons) {
+  const comparison = comparisons.find((one) => one.region === region);
+  if (copies.length < 2) return "one copy";
+  if (comparison?.last?.differing.length) return badge("down", `differs on ${comparison.last.differing.join(", ")}`);
+  return comparison?.equal_at_ms ? time(comparison.equal_at_ms) : "not yet";
+}
 
 /** @param {{region?: string}} group */
 const groupName = ({ region }) => (region ? `region ${region}` : "cluster");
@@ -156,6 +164,7 @@ export function overview(signal) {
                       badge(state, `${member.name ?? member.id}${state === "current" ? "" : `: ${state.replace("_", " ")}`}`),
                     ),
                   Survives: { cell: survives, order: (group) => (group.has_quorum ? group.tolerated_failures : -1) },
+                  "Found equal": (group) => foundEqual(group, voters.data?.comparisons ?? []),
                 },
                 "No voter answers.",
               )

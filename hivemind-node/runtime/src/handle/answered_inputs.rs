@@ -42,6 +42,12 @@ impl NodeHandle {
         self.requests.send(Request::Input(input)).await.map_err(|_| ReadError::Stopped)
     }
 
+    /// See [`MachineInput::CompareCopies`]. A survey has the answer.
+    pub async fn request_comparison(&self, group: GroupId, trusted: Option<NodeId>) -> Result<(), ReadError> {
+        let input = Box::new(MachineInput::CompareCopies { group, trusted });
+        self.requests.send(Request::Input(input)).await.map_err(|_| ReadError::Stopped)
+    }
+
     /// See [`MachineInput::PlanRegionRecovery`].
     pub async fn plan_region_recovery(
         &self,

@@ -5,9 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, CanStop, CopyProgress, Placement, SiteVoters, VoterCopy, VoterCopyState, VoterGroup};
+use hivemind_api::model::{
+    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement, SiteVoters, VoterCopy,
+    VoterCopyState, VoterGroup,
+};
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::internal::{ComparisonFinding, Verdict, surveyed_comparisons};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
@@ -163,6 +167,46 @@ impl Survey {
             }
         }
         all
+    }
+
+    /// The comparisons of the copies of all groups.
+    pub(super) fn comparisons(&self) -> Vec<CopyComparison> {
+        self.groups.keys().filter_map(|group| self.comparison(*group)).collect()
+    }
+
+    /// The newest that any voter knows. `None` if none has answered, or if the group is not compared.
+    pub(super) fn comparison(&self, group: GroupId) -> Option<CopyComparison> {
+        let answers = surveyed_comparisons(self.health(group)?);
+        let mut comparison = CopyComparison::default();
+        if group != GroupId::CONTROL {
+            comparison.region = Some(self.region_name(group)?.to_owned());
+        }
+        comparison.applied = answers.values().map(|status| status.applied).max()?;
+        comparison.pending = answers.values().any(|status| status.is_pending);
+        comparison.percent = answers.values().filter_map(|status| status.percent).max();
+        comparison.equal_at_ms = answers.values().filter_map(|status| status.equal_at).max().map(|time| time.0);
+        let last = answers.values().filter_map(|status| status.last.as_ref()).max_by_key(|verdict| verdict.index);
+        comparison.last = last.map(|verdict| self.report_of(verdict));
+        Some(comparison)
+    }
+
+    fn report_of(&self, verdict: &Verdict) -> ComparisonReport {
+        let name_of = |node: &NodeId| member_ref(&self.view, *node).name.unwrap_or_else(|| node.to_string());
+        let mut report = ComparisonReport::default();
+        report.result = match verdict.finding {
+            ComparisonFinding::Equal => ComparisonResult::Equal,
+            ComparisonFinding::Alone => ComparisonResult::Alone,
+            ComparisonFinding::Incomplete => ComparisonResult::Incomplete,
+            ComparisonFinding::Outvoted => ComparisonResult::Outvoted,
+            ComparisonFinding::Undecided => ComparisonResult::Undecided,
+        };
+        report.index = verdict.index;
+        report.time_ms = verdict.time.0;
+        report.agreeing = verdict.agreeing.iter().map(name_of).collect();
+        report.differing = verdict.differing.iter().map(name_of).collect();
+        report.unchecked = verdict.unchecked.iter().map(name_of).collect();
+        report.parts.clone_from(&verdict.parts);
+        report
     }
 
     fn region_name(&self, group: GroupId) -> Option<&str> {

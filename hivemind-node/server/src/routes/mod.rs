@@ -5,6 +5,7 @@ mod admitted;
 mod backup;
 mod ca;
 mod changes;
+mod comparisons;
 mod configs;
 mod credentials;
 mod events;
@@ -80,6 +81,7 @@ static RESOURCES: &[&[Route]] = &[
     records::streams::ROUTES,
     recovery::ROUTES,
     region_leaders::ROUTES,
+    comparisons::ROUTES,
     region_recovery::ROUTES,
     regions::ROUTES,
     registry::applications::ROUTES,

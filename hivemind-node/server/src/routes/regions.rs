@@ -67,7 +67,10 @@ async fn region(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let progress = survey.progress().into_iter().filter(|copy| copy.region == name.as_str());
     let placements = survey.placements().into_iter().filter(|placement| placement.region.as_deref() == Some(name.as_str()));
-    request.respond(&survey.view, &WithProgress::new(report, progress.collect(), placements.collect()))
+    let mut shown = WithProgress::new(report, progress.collect(), placements.collect());
+    shown.comparisons = survey.comparisons();
+    shown.comparisons.retain(|comparison| comparison.region.as_deref() == Some(name.as_str()));
+    request.respond(&survey.view, &shown)
 }
 
 async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {

@@ -65,7 +65,9 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
         }),
     });
     let list = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(view, leader)), term: machine.term };
-    request.respond(view, &WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress(), survey.placements()))
+    let mut shown = WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress(), survey.placements());
+    shown.comparisons = survey.comparisons();
+    request.respond(view, &shown)
 }
 
 async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {

@@ -69,7 +69,7 @@ pub fn convert_log(old: &RecoveredRaftLog, keys: &dyn Keys) -> Result<RecoveredR
                 drop(state.change_configuration(&changes, Timestamp::default()))
             }
             EntryContent::LeaveJoint if is_committed => drop(state.leave_joint_configuration()),
-            EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint | EntryContent::Nothing => {}
+            EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint | EntryContent::Nothing | EntryContent::ComparisonMarker => {}
             EntryContent::Unknown => return Err(invalid),
         }
         if is_committed {

@@ -1,6 +1,7 @@
 //! The metrics of the node, and on a voter those of the cluster. `docs/reference/metrics.md` states the limit of each list.
 
 mod cluster;
+mod comparisons;
 mod queues;
 mod regions;
 mod sites;
@@ -75,9 +76,10 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     latencies(&mut text, app);
     system::write_process(&mut text);
     cluster_or_own_part(&mut text, app, status.machine.name.as_str()).await;
-    let terms = timeout(MACHINE_TIMEOUT, app.handle.query(regions::terms));
-    let (terms, ()) = tokio::join!(terms, queues::write(&mut text, &app.handle, &status.machine.name));
-    if let Ok(Ok(terms)) = terms {
+    let groups = timeout(MACHINE_TIMEOUT, app.handle.query(|machine| (regions::terms(machine), comparisons::equal_times(machine))));
+    let (groups, ()) = tokio::join!(groups, queues::write(&mut text, &app.handle, &status.machine.name));
+    if let Ok(Ok((terms, equal_times))) = groups {
+        comparisons::write(&mut text, &equal_times);
         regions::write_terms(&mut text, &terms);
     }
     regions::write_copies(&mut text, &app.handle.table_copies());

@@ -1,0 +1,74 @@
+//! Passes the messages about the comparison of copies to their Raft group, or to a survey.
+
+use std::collections::BTreeSet;
+
+use crate::cluster_state::ClusterState;
+use crate::context::DropReason;
+use crate::events::EventLog;
+use crate::ids::{GroupId, NodeId};
+use crate::machine::Machine;
+use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
+use crate::wire::feature;
+
+/// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the group is not compared.
+pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus> {
+    match group {
+        GroupId::CONTROL => machine.control.as_ref()?.comparison_status(),
+        _ => machine.groups.overview().comparison(group).cloned(),
+    }
+}
+
+/// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk too.
+pub fn requested_verifications(machine: &Machine) -> u64 {
+    machine.requested_verifications
+}
+
+/// The members that may have a copy of a group.
+fn hosts_of(group: GroupId, state: &ClusterState) -> BTreeSet<NodeId> {
+    if group.is_created_region() {
+        state.regions().get(&group).into_iter().flat_map(|region| region.members()).collect()
+    } else {
+        state.raft_members().keys().copied().collect()
+    }
+}
+
+impl Machine {
+    /// See [`MachineInput::CompareCopies`](crate::machine::MachineInput::CompareCopies).
+    pub(crate) fn request_comparison(&mut self, group: GroupId, trusted: Option<NodeId>) {
+        let state = self.event_log.as_ref().map(EventLog::cluster_state);
+        let Some(state) = state.filter(|state| state.has_feature(feature::V0_1_3)) else { return };
+        for host in hosts_of(group, state) {
+            ComparisonMessage::Request { trusted }.send(group, host, &mut context!(self));
+        }
+    }
+
+    fn may_request_comparison(&self, node: NodeId, group: GroupId) -> bool {
+        let state = self.event_log.as_ref().map(EventLog::cluster_state);
+        state.is_some_and(|state| state.is_voter(node) || hosts_of(group, state).contains(&node))
+    }
+
+    pub(super) fn dispatch_comparison(&mut self, from: NodeId, group: GroupId, message: ComparisonMessage) -> Result<(), DropReason> {
+        if let ComparisonMessage::Request { .. } = message {
+            if !self.may_request_comparison(from, group) {
+                return Err(DropReason::Invalid("a request to compare copies from a node that is not a voter"));
+            }
+            self.requested_verifications += 1;
+        }
+        match message {
+            // The machine answers, because the worker of a replica may be busy.
+            ComparisonMessage::StatusWanted { survey } => {
+                if let Some(status) = comparison(self, group) {
+                    ComparisonMessage::Status { survey, status: Box::new(status) }.send(group, from, &mut context!(self));
+                }
+            }
+            ComparisonMessage::Status { survey, status } => self.surveys.record_comparison(survey, group, from, *status),
+            message if group == GroupId::CONTROL => {
+                if let Some(control) = &mut self.control {
+                    control.handle_comparison(from, message, &mut context!(self));
+                }
+            }
+            message => self.groups.handle_comparison(from, group, message),
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,155 @@
+//! What the voters of a Raft group exchange to compare their copies. All of it needs the feature `v0-1-3`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hivemind_records::internal::{ContentDigest, Difference};
+use serde::{Deserialize, Serialize};
+
+use crate::ids::NodeId;
+use crate::time::Timestamp;
+
+/// `index` names a round: it is the place of its marker in the Raft log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum ComparisonMessage {
+    /// To the leader: the effects of some entries on the sender.
+    Effects(EffectSpan),
+    /// From the leader: it needs no further effects up to this entry.
+    EffectsChecked {
+        through: u64,
+    },
+    /// To the leader: the sender waits for the verdict of a round with at least this index.
+    VerdictWanted {
+        index: u64,
+    },
+    /// From the leader, until it has a digest.
+    DigestWanted {
+        index: u64,
+    },
+    /// The digest is not ready. The sender has read `done` of about `total` bytes.
+    Progress {
+        index: u64,
+        done: u64,
+        total: u64,
+    },
+    /// `None`: the sender cannot take part in this round.
+    Digest {
+        index: u64,
+        digest: Option<Arc<CopyDigest>>,
+    },
+    /// From the leader, to each voter that has taken part. `difference` is set if the receiver must replace its copy.
+    Verdict {
+        verdict: Arc<Verdict>,
+        difference: Option<Box<Difference>>,
+    },
+    /// From a voter of the group or of the cluster: an operator wants a round now. Without a majority, the copy of `trusted` counts.
+    Request {
+        trusted: Option<NodeId>,
+    },
+    /// From any member: the question of its survey with this number.
+    StatusWanted {
+        survey: u64,
+    },
+    Status {
+        survey: u64,
+        status: Box<ComparisonStatus>,
+    },
+}
+
+/// The sum of the effects of consecutive entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct EffectSpan {
+    pub(crate) version: u8,
+    pub(crate) after: u64,
+    pub(crate) through: u64,
+    pub(crate) sum: u64,
+}
+
+/// The digest of a whole copy at one index.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CopyDigest {
+    pub(crate) version: u8,
+    /// The hash of all that `records` does not cover.
+    pub(crate) rest: u64,
+    /// Only a region has this.
+    pub(crate) records: Option<ContentDigest>,
+}
+
+/// What a round has found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ComparisonFinding {
+    /// The copies of all voters are equal.
+    Equal,
+    /// The group has one voter, which can read its copy.
+    Alone,
+    /// No copies differ, but some could not be compared.
+    Incomplete,
+    /// Some copies differ from a majority that agrees, or from the copy that an operator has chosen.
+    Outvoted,
+    /// Copies differ, and no majority agrees.
+    Undecided,
+}
+
+/// The result of a round. Each voter is in one of its three sets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdict {
+    /// The entry of the Raft log at which the copies were compared.
+    pub index: u64,
+    /// The start of the round, by the wall clock of the leader.
+    pub time: Timestamp,
+    /// What the sets amount to.
+    pub finding: ComparisonFinding,
+    /// The voters whose copies count as correct.
+    pub agreeing: BTreeSet<NodeId>,
+    /// The voters that are outvoted. Without a majority: all whose copy differs from another one.
+    pub differing: BTreeSet<NodeId>,
+    /// The voters that gave no digest, or none that could be compared.
+    pub unchecked: BTreeSet<NodeId>,
+    /// What differs, in words. Empty if nothing does, or if the group is not a region.
+    #[serde(deserialize_with = "hivemind_types::internal::printable")]
+    pub parts: String,
+}
+
+/// What a node knows about the comparison of a group's copies.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ComparisonStatus {
+    /// The last entry that the node has applied. A round that begins later has a higher index.
+    pub applied: u64,
+    /// On the leader: whether a round is running, or an operator has requested one.
+    pub is_pending: bool,
+    /// On the leader: how far the slowest voter is with the running round.
+    pub percent: Option<u8>,
+    /// The last verdict since the start of the node.
+    pub last: Option<Arc<Verdict>>,
+    /// The time of the last of these verdicts that found all copies equal.
+    pub equal_at: Option<Timestamp>,
+    /// On the leader: the voters on which commands had other effects, until a round has followed.
+    pub drifting: BTreeSet<NodeId>,
+    /// Whether the node waits for a replacement of its copy.
+    pub has_diverged: bool,
+    /// Whether the node has repeatedly failed to read all of its copy, although no repair is going on.
+    pub is_unreadable: bool,
+    /// The text of a panic that has ended the comparisons on this node.
+    #[serde(skip)]
+    pub failure: Option<String>,
+}
+
+impl ComparisonStatus {
+    /// Whether effects or contents differ, as far as the node knows.
+    pub fn has_difference(&self) -> bool {
+        !self.drifting.is_empty() || self.last.as_ref().is_some_and(|verdict| !verdict.differing.is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_records::internal::EffectHash;
+    use hivemind_types::testing::Format;
+
+    #[test]
+    fn the_encoding_of_effects_is_as_released() {
+        let mut sum = 0;
+        EffectHash::new(1).bytes(b"a short value").bytes(&[7; 200]).add_to(&mut sum);
+        Format::new("effects", EffectHash::VERSION).with_bytes("sum", sum.to_be_bytes()).assert_unchanged();
+    }
+}

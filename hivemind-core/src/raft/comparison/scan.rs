@@ -1,0 +1,77 @@
+//! Computes the digest of a clone of the state, one step at each tick.
+
+use std::sync::Arc;
+
+use hivemind_records::internal::Digester;
+
+use crate::keys::{self, Hasher};
+use crate::node_message::comparison::CopyDigest;
+use crate::raft::state_machine::{SnapshotEncoder as _, StateMachine};
+use crate::wire::codec;
+
+/// The version of [`CopyDigest::rest`].
+const VERSION: u8 = 1;
+/// The bytes that are encoded in one step. This takes about a millisecond.
+const STEP_BYTES: usize = 256 << 10;
+
+pub(super) enum Scan<S: StateMachine> {
+    /// The snapshots of equal regions differ in their files, so jobs read the records.
+    Region {
+        rest: u64,
+        digester: Box<Digester>,
+    },
+    /// Any other state has only one encoding.
+    Encoding {
+        encoder: Box<S::Encoder>,
+        hasher: Hasher,
+        bytes: u64,
+    },
+    Done(Arc<CopyDigest>),
+}
+
+impl<S: StateMachine> Scan<S> {
+    /// Takes a clone, and reads nothing yet.
+    pub(super) fn new(state: &S) -> Self {
+        match state.region() {
+            Some(region) => {
+                let rest = keys::hash(&[&codec::encode(&(state.position(), state.log_time()))]).prefix();
+                Scan::Region { rest, digester: Box::new(Digester::new(region)) }
+            }
+            None => Scan::Encoding { encoder: Box::new(state.compared_part().encoder()), hasher: Hasher::default(), bytes: 0 },
+        }
+    }
+
+    pub(super) fn step(&mut self) {
+        let digest = match self {
+            Scan::Region { rest, digester } => {
+                let Some(records) = digester.poll() else { return };
+                CopyDigest { version: VERSION, rest: *rest, records: Some(records.clone()) }
+            }
+            Scan::Encoding { encoder, hasher, bytes } => {
+                let mut chunk = Vec::new();
+                let is_complete = encoder.encode_next(STEP_BYTES, &mut chunk);
+                hasher.update(&chunk);
+                *bytes += chunk.len() as u64;
+                if !is_complete {
+                    return;
+                }
+                CopyDigest { version: VERSION, rest: std::mem::take(hasher).digest().prefix(), records: None }
+            }
+            Scan::Done(_) => return,
+        };
+        *self = Scan::Done(Arc::new(digest));
+    }
+
+    pub(super) fn digest(&self) -> Option<&Arc<CopyDigest>> {
+        if let Scan::Done(digest) = self { Some(digest) } else { None }
+    }
+
+    /// How much is done, and an estimate of the total.
+    pub(super) fn progress(&self) -> (u64, u64) {
+        match self {
+            Scan::Region { digester, .. } => digester.progress(),
+            Scan::Encoding { bytes, .. } => (*bytes, bytes + STEP_BYTES as u64),
+            Scan::Done(_) => (1, 1),
+        }
+    }
+}

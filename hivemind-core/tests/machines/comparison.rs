@@ -1,0 +1,207 @@
+//! The voters compare their copies. A copy is falsified by changing an entry on its way to one voter.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use hivemind_core::groups::ReplicatedData as _;
+use hivemind_core::ids::{GroupId, NodeId, PublicKey, RequestId};
+use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, Verdict, comparison, surveyed_comparisons};
+use hivemind_core::machine::MachineInput;
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject};
+use hivemind_core::wire::access::{Label, NodePermissions};
+use hivemind_core::wire::codec;
+use hivemind_core::wire::control_operation::ControlOperation;
+
+use crate::damaged_copies::VOTERS;
+use crate::network::{Network, NodeKind, seconds};
+use crate::record_files::storage_problems;
+use crate::regions::put_within;
+
+const SENT: &str = "genuine";
+
+/// Three voters that have compared their copies. `v1` leads.
+fn cluster() -> Network {
+    let mut net = Network::new();
+    net.has_region = true;
+    net.uses_files = true;
+    net.bootstrap("v1", NodeKind::Voter);
+    net.run(seconds(2));
+    net.start("v2", NodeKind::Voter, &["v1"]);
+    net.start("v3", NodeKind::Voter, &["v1"]);
+    net.run(seconds(16));
+    for group in [GLOBAL, GroupId::CONTROL] {
+        assert_eq!(verdict(&net, group).agreeing, nodes(&net, &VOTERS));
+    }
+    net
+}
+
+fn nodes(net: &Network, names: &[&str]) -> BTreeSet<NodeId> {
+    names.iter().map(|name| net.node(name)).collect()
+}
+
+fn status(net: &Network, at: &str, group: GroupId) -> ComparisonStatus {
+    comparison(net.machine(at), group).expect("a voter compares its copy")
+}
+
+fn verdict(net: &Network, group: GroupId) -> Verdict {
+    Verdict::clone(&status(net, "v1", group).last.expect("a round has ended"))
+}
+
+fn next_verdict(net: &mut Network, group: GroupId) -> Verdict {
+    let before = verdict(net, group).index;
+    for _ in 0..200 {
+        net.run(Duration::from_millis(50));
+        if verdict(net, group).index > before {
+            return verdict(net, group);
+        }
+    }
+    panic!("no round has ended: {:?}", status(net, "v1", group));
+}
+
+fn verify(net: &mut Network, group: GroupId, trusted: Option<&str>) -> Verdict {
+    net.handle("v2", MachineInput::CompareCopies { group, trusted: trusted.map(|name| net.node(name)) });
+    next_verdict(net, group)
+}
+
+fn place_of(text: &str, bytes: &[u8]) -> Option<usize> {
+    bytes.windows(text.len()).position(|window| window == text.as_bytes())
+}
+
+/// Lets `v1` propose something that contains [`SENT`]. `v2` and `v3` get these texts in its place.
+fn falsify(net: &mut Network, input: MachineInput, received: [&str; 2]) {
+    net.captured = Some(Vec::new());
+    net.isolate("v1", true);
+    net.handle("v1", input);
+    net.run(Duration::from_millis(1));
+    net.isolate("v1", false);
+    for mut frame in net.captured.take().expect("it was set above") {
+        let Some(place) = place_of(SENT, &frame.bytes) else { continue };
+        let mut bytes = frame.bytes.to_vec();
+        bytes[place..place + SENT.len()].copy_from_slice(received[usize::from(frame.to == "v3")].as_bytes());
+        frame.bytes = bytes.into();
+        net.replay(&frame);
+    }
+    net.run(Duration::from_millis(20));
+}
+
+fn falsify_value(net: &mut Network, received: [&str; 2]) {
+    let records = vec![NewRecord::new(Subject::new("colour").expect("a valid key"), SENT.into())];
+    let command = RegionCommand::Write { stream: StreamName::new("kv").expect("a valid name"), records, author: "v1".into(), batch: None };
+    falsify(net, MachineInput::ProposeToGroup { request: RequestId(1), group: GLOBAL, command: codec::encode(&command).into() }, received);
+}
+
+fn has_value(net: &Network, at: &str, value: &str) -> bool {
+    let mut bytes = Vec::new();
+    net.machine(at).group_data::<Region>(GLOBAL).expect("a copy").encode_part(&mut Default::default(), usize::MAX, &mut bytes);
+    place_of(value, &bytes).is_some()
+}
+
+fn assert_mended(net: &mut Network, value: &str) {
+    net.run(seconds(15));
+    assert_eq!(verdict(net, GLOBAL).finding, ComparisonFinding::Equal);
+    for name in VOTERS {
+        assert!(has_value(net, name, value), "{name}");
+        assert_eq!(storage_problems(net, name), Vec::<String>::new());
+    }
+}
+
+fn put(net: &mut Network, at: &str) -> bool {
+    put_within(net, (at, GLOBAL), "other", "1".into(), Duration::from_millis(200))
+}
+
+#[test]
+fn the_last_write_with_another_effect_is_found_and_mended_also_on_the_leader() {
+    for (received, odd) in [([SENT, "altered"], "v3"), (["altered", "altered"], "v1")] {
+        let mut net = cluster();
+        falsify_value(&mut net, received);
+        let found = next_verdict(&mut net, GLOBAL);
+        assert_eq!((found.finding, found.differing), (ComparisonFinding::Outvoted, nodes(&net, &[odd])));
+        assert_mended(&mut net, received[0]);
+    }
+}
+
+#[test]
+fn without_a_majority_nothing_stops_until_an_operator_chooses() {
+    let mut net = cluster();
+    falsify_value(&mut net, ["altered", "changed"]);
+    assert_eq!(next_verdict(&mut net, GLOBAL).finding, ComparisonFinding::Undecided);
+    net.run(seconds(10));
+    for (name, value) in VOTERS.into_iter().zip([SENT, "altered", "changed"]) {
+        assert!(put(&mut net, name) && has_value(&net, name, value), "{name}");
+    }
+    assert!(matches!(&storage_problems(&net, "v1")[..], [problem] if problem.contains("--trust")));
+
+    assert_eq!(verify(&mut net, GLOBAL, Some("v3")).differing, nodes(&net, &["v1", "v2"]));
+    assert_mended(&mut net, "changed");
+}
+
+#[test]
+fn a_voter_that_returns_decides_between_two_copies() {
+    let mut net = cluster();
+    falsify_value(&mut net, ["altered", SENT]);
+    net.kill("v3");
+    let found = verify(&mut net, GLOBAL, None);
+    assert_eq!((found.finding, found.unchecked), (ComparisonFinding::Undecided, nodes(&net, &["v3"])));
+    net.restart("v3");
+    net.run(seconds(10));
+    assert_mended(&mut net, SENT);
+}
+
+#[test]
+fn a_difference_in_the_control_plane_is_only_reported() {
+    let mut net = cluster();
+    let label = Label::new(SENT).expect("a valid label");
+    let permissions = NodePermissions::default();
+    let operation = ControlOperation::CreateToken { id: PublicKey([9; 32]), label, permissions, ttl: seconds(3_600), uses: 1 };
+    falsify(&mut net, MachineInput::Propose { request: RequestId(1), operation }, [SENT, "altered"]);
+    for _ in 0..2 {
+        assert_eq!(verify(&mut net, GroupId::CONTROL, None).differing, nodes(&net, &["v3"]));
+        net.run(seconds(3));
+    }
+    assert!(matches!(&storage_problems(&net, "v1")[..], [problem] if problem.contains("v3")));
+}
+
+#[test]
+fn writes_cause_no_round_and_an_idle_group_sends_nothing() {
+    let mut net = cluster();
+    let before = status(&net, "v1", GLOBAL);
+    assert!(VOTERS.iter().all(|name| put(&mut net, name)));
+    net.run(seconds(5));
+    net.captured = Some(Vec::new());
+    net.run(seconds(20));
+    assert!(net.captured.iter().flatten().all(|frame| frame.released().is_some()));
+    assert_eq!(status(&net, "v1", GLOBAL), ComparisonStatus { applied: before.applied + 3, ..before });
+}
+
+#[test]
+fn a_restart_and_a_day_each_cause_a_round_without_an_alarm() {
+    let mut net = cluster();
+    let restart = |net: &mut Network, name| {
+        net.kill(name);
+        net.restart(name);
+    };
+    let causes: [&dyn Fn(&mut Network); 3] =
+        [&|net| restart(net, "v3"), &|net| restart(net, "v1"), &|net| net.skip_time(Duration::from_hours(24))];
+    for cause in causes {
+        assert!(put(&mut net, "v2"));
+        let before = net.wall("v2").wall;
+        cause(&mut net);
+        net.run_checked(seconds(12), |net| assert!(VOTERS.iter().all(|name| storage_problems(net, name).is_empty())));
+        for health in net.survey("v2").values() {
+            let confirmed = surveyed_comparisons(health).values().filter(|status| status.equal_at > Some(before));
+            assert_eq!(confirmed.count(), 3, "{health:?}");
+        }
+    }
+}
+
+#[test]
+fn a_plain_host_sees_the_last_verdict_but_cannot_start_a_round() {
+    let mut net = cluster();
+    net.start("h1", NodeKind::Host, &["v1"]);
+    net.run(seconds(3));
+    let before = verdict(&net, GLOBAL);
+    net.handle("h1", MachineInput::CompareCopies { group: GLOBAL, trusted: None });
+    net.run(seconds(3));
+    let leader = net.node("v1");
+    assert_eq!(surveyed_comparisons(&net.survey("h1")[&GLOBAL])[&leader].last.as_deref(), Some(&before));
+}

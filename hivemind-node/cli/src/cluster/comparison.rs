@@ -1,0 +1,171 @@
+//! `hivemind region verify`: lets the voters compare their copies, and waits for the result.
+
+use std::time::Duration;
+
+use clap::Args;
+use hivemind_api::model::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
+use hivemind_api::rfc3339;
+use hivemind_core::ids::NodeName;
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::region::RegionName;
+use serde::Deserialize;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::input::confirm_at_terminal;
+use crate::terminal::printer::Printer;
+use crate::terminal::progress::ProgressLine;
+
+const COMPARE_PATH: &str = "/api/v1/voters/compare";
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// A new leader does not know the request. It is repeated if no leader has had it for this time.
+const REPEAT_DELAY: Duration = Duration::from_secs(2);
+/// The tool gives up if no comparison runs for this time. The leader itself ends one that makes no progress.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Arguments of `hivemind region verify`.
+#[derive(Clone, Debug, Args)]
+pub struct VerifyArgs {
+    /// Region
+    #[arg(value_parser = RegionName::new, default_value = RegionName::GLOBAL)]
+    name: RegionName,
+    /// Compare the copies of the control plane instead
+    #[arg(long, conflicts_with_all = ["name", "trust"])]
+    control_plane: bool,
+    /// If the copies differ and no majority agrees, continue with the copy of this voter. The others are set aside
+    #[arg(long, value_name = "HOST", value_parser = NodeName::new)]
+    trust: Option<NodeName>,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+/// The part that the reports about the voters and about a region share.
+#[derive(Deserialize)]
+struct Comparisons {
+    comparisons: Vec<CopyComparison>,
+}
+
+pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
+    let mut body = CompareBody::default();
+    body.region = (!args.control_plane).then(|| args.name.to_string());
+    body.trust = args.trust.as_ref().map(ToString::to_string);
+    if let Some(host) = &body.trust {
+        confirm_at_terminal(
+            args.yes,
+            &format!("the voters whose copies differ from that of {host} set them aside, and take its records"),
+            printer,
+        )?;
+    }
+
+    let before: CopyComparison = client.post(COMPARE_PATH, &body).await?;
+    let report = match wait_for_report(client, &body, before.applied).await {
+        Err(error) if body.trust.is_some() => return Err(error.after("the copy may have been chosen: see `hivemind problems`")),
+        result => result?,
+    };
+    printer.data(&report, |report| describe_report(body.region.as_deref(), report))?;
+    outcome(&report, body.trust.as_ref())
+}
+
+/// Waits for a comparison at an entry after `applied`.
+async fn wait_for_report(client: &ApiClient, body: &CompareBody, applied: u64) -> Result<ComparisonReport, CliError> {
+    let path = body.region.as_ref().map_or_else(|| "/api/v1/voters".to_owned(), |name| format!("/api/v1/regions/{name}"));
+    let (percent, shown) = watch::channel(0);
+    let _line = ProgressLine::changing(move || format!("comparing the copies (Ctrl-C is safe): {} %", *shown.borrow()));
+    let mut pending_at = Instant::now();
+    let mut running_at = Instant::now();
+    while running_at.elapsed() < PATIENCE {
+        sleep(POLL_INTERVAL).await;
+        let found: Comparisons = client.get(&path).await?;
+        let comparison = found.comparisons.into_iter().find(|comparison| comparison.region == body.region).unwrap_or_default();
+        if let Some(report) = comparison.last.filter(|report| report.index > applied) {
+            // An automatic comparison may have begun just before the choice arrived.
+            let awaits_choice = body.trust.is_some() && report.result == ComparisonResult::Undecided && comparison.pending;
+            if !awaits_choice {
+                return Ok(report);
+            }
+        }
+        if let Some(done) = comparison.percent {
+            percent.send_replace(done);
+            running_at = Instant::now();
+        }
+        if comparison.pending {
+            pending_at = Instant::now();
+        } else if pending_at.elapsed() >= REPEAT_DELAY {
+            client.post::<CopyComparison>(COMPARE_PATH, body).await?;
+            pending_at = Instant::now();
+        }
+    }
+    Err(CliError::NoAnswer("no leader has begun the comparison; check `hivemind voters` and `hivemind problems`".to_owned()))
+}
+
+fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), CliError> {
+    match report.result {
+        ComparisonResult::Equal | ComparisonResult::Alone => Ok(()),
+        ComparisonResult::Outvoted if trusted.is_some_and(|host| report.agreeing.contains(host)) => Ok(()),
+        ComparisonResult::Incomplete => Err(CliError::NoAnswer(
+            "some voters are down, or are repairing their copies; see `hivemind problems`, and try again".to_owned(),
+        )),
+        _ => Err(CliError::AlreadyReported),
+    }
+}
+
+/// `region` is `None` for the control plane.
+fn describe_report(region: Option<&str>, report: &ComparisonReport) -> String {
+    let group = region.map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
+    let agreeing = report.agreeing.join(", ");
+    let differing = report.differing.join(", ");
+    let mut text = match report.result {
+        ComparisonResult::Equal => format!("the copies of {group} on {agreeing} are equal\n"),
+        ComparisonResult::Alone => format!("{agreeing} has the only copy of {group}, and can read it\n"),
+        ComparisonResult::Outvoted => format!("{group} differs on {differing} from the copy on {agreeing}\n"),
+        ComparisonResult::Undecided => format!("the copies of {group} on {differing} differ, and no majority agrees\n"),
+        _ => format!("the comparison of {group} is incomplete, and has found no difference\n"),
+    };
+    if !report.parts.is_empty() {
+        text += &format!("different: {}\n", report.parts);
+    }
+    if !report.unchecked.is_empty() {
+        text += &format!("not compared: {}\n", report.unchecked.join(", "));
+    }
+    match region {
+        _ if report.differing.is_empty() => text,
+        Some(_) if report.result == ComparisonResult::Outvoted => text + "each differing copy is set aside and replaced automatically\n",
+        _ => text + "`hivemind problems` says what to do\n",
+    }
+}
+
+/// The lines for `hivemind region show`.
+pub(crate) fn describe_comparison(comparison: &CopyComparison) -> String {
+    let mut text = match comparison.equal_at_ms {
+        Some(time) => format!("its copies were last found equal at {}\n", rfc3339(Timestamp(time))),
+        None => "its copies have not been found equal since its voters started\n".to_owned(),
+    };
+    if let Some(report) = comparison.last.as_ref().filter(|report| report.result != ComparisonResult::Equal) {
+        text += &describe_report(comparison.region.as_deref(), report);
+    }
+    if let Some(percent) = comparison.percent {
+        text += &format!("its voters are comparing their copies: {percent} %\n");
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ComparisonResult::{Alone, Equal, Incomplete, Outvoted, Undecided};
+    use super::*;
+
+    #[test]
+    fn only_equal_copies_or_an_obeyed_choice_are_a_success() {
+        let status = |result, trusted: Option<&str>| {
+            let mut report = ComparisonReport::default();
+            report.result = result;
+            report.agreeing = vec!["eu1".to_owned()];
+            outcome(&report, trusted.map(str::to_owned).as_ref()).err().map_or(0, |error| error.exit_status())
+        };
+        assert_eq!([Equal, Alone, Incomplete, Outvoted, Undecided].map(|result| status(result, None)), [0, 0, 3, 1, 1]);
+        assert_eq!(["eu1", "eu2"].map(|host| status(Outvoted, Some(host))), [0, 1]);
+    }
+}

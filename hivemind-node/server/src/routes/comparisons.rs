@@ -1,0 +1,90 @@
+//! Lets the voters compare their copies now.
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, CompareBody, ComparisonResult, CopyComparison};
+use hivemind_core::groups::GroupHealth;
+use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::internal::surveyed_comparisons;
+use hivemind_core::regions::GLOBAL;
+use hivemind_core::view::View;
+use hivemind_core::wire::command::Refusal;
+use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, V0_1_3};
+use hivemind_core::wire::region::RegionName;
+
+use super::fault_tolerance::Survey;
+use super::refusal_error::refusal_error;
+use super::regions::find;
+use super::voters::find_member;
+use crate::api_error::ApiError;
+use crate::operation::{Operation, Route};
+use crate::request_context::RequestContext;
+
+pub(super) const ROUTES: &[Route] = &[Operation::voter_change::<CopyComparison>(
+    "/api/v1/voters/compare",
+    "compareCopies",
+    "Begin to compare the copies of a region, or of the control plane",
+)
+.optional_json::<CompareBody>()
+.handled_by(|request| Box::pin(compare(request)))];
+
+/// For a region, it needs no quorum of the cluster. So it also works on a ship that is away.
+async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
+    let body: CompareBody = request.body()?;
+    let survey = Survey::run(request).await?;
+    let view = &*survey.view;
+    let group = find_group(request, view, body.region.as_deref())?;
+    let features: &[&str] = if group == GroupId::CONTROL { &[V0_1_3] } else { &[V0_1_3, RECORDS_2, SESSIONS, RECORDS_3] };
+    for feature in features {
+        view.cluster_state.require_feature(Some(feature)).map_err(|refusal| refusal_error(request, &refusal))?;
+    }
+    if let Some(ship) = survey.other_ship(group) {
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            format!("the region is on the ship {ship}; run the command on one of its voters"),
+        ));
+    }
+
+    // A leader that cannot answer reads still compares, so that an operator can choose a copy.
+    let health = survey.health(group).filter(|health| health.has_quorum() || surveyed_comparisons(health).len() * 2 > health.hosts().len());
+    let Some((health, comparison)) = health.zip(survey.comparison(group)) else {
+        return Err(ApiError::new(ApiErrorKind::NoQuorum, "no majority of the voters answers; check `hivemind voters`").retry_after(1));
+    };
+    if !view.cluster_state.is_voter(view.node) && !health.hosts().contains(&view.node) {
+        return Err(refusal_error(request, &Refusal::NotAVoter));
+    }
+    let trusted = body.trust.as_deref().map(|name| find_member(view, name)).transpose()?;
+    if let Some(obstacle) = trusted.and_then(|node| obstacle_to_choice(node, health, &comparison)) {
+        return Err(ApiError::new(ApiErrorKind::Conflict, obstacle));
+    }
+
+    if !request.options.dry_run {
+        let requested = request.app.handle.request_comparison(group, trusted).await;
+        requested.map_err(|_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped"))?;
+        tracing::info!(region = body.region, trust = body.trust, "requested a comparison of copies over HTTP");
+    }
+    request.respond(view, &comparison)
+}
+
+fn find_group(request: &RequestContext, view: &View, region: Option<&str>) -> Result<GroupId, ApiError> {
+    let Some(region) = region else { return Ok(GroupId::CONTROL) };
+    let name = RegionName::new(region).map_err(|error| ApiError::new(ApiErrorKind::NotFound, error.to_string()))?;
+    Ok(if name.is_global() { GLOBAL } else { find(request, view, &name)?.0 })
+}
+
+/// Why an operator cannot choose the copy of this member.
+fn obstacle_to_choice(node: NodeId, health: &GroupHealth, comparison: &CopyComparison) -> Option<String> {
+    let Some(region) = &comparison.region else {
+        return Some("only the copy of a region can be chosen; for the control plane, see docs/reference/recovery.md".to_owned());
+    };
+    let answers = surveyed_comparisons(health);
+    if !answers.contains_key(&node) {
+        return Some(format!("that host does not answer as a voter of the region {region}; see `hivemind region show {region}`"));
+    }
+    let is_undecided = comparison.last.as_ref().is_some_and(|last| last.result == ComparisonResult::Undecided);
+    // The voters that have outvoted a copy can fail before it is replaced.
+    let usable = answers.values().filter(|status| !status.has_diverged).count();
+    if is_undecided || usable * 2 <= health.hosts().len() {
+        return None;
+    }
+    Some(format!("the last comparison has left nothing to choose; `hivemind region verify {region}` compares the copies again"))
+}
