@@ -53,6 +53,7 @@ pub mod internal {
 
     pub use crate::model::effect_hash::EffectHash;
     pub use crate::region::checksums::{allow_bound_files, assume_intact_files, keys_with_wrong_values};
+    pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::state::effects_of;
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};

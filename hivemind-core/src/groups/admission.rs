@@ -24,6 +24,8 @@ const MAX_HELD_BYTES: usize = 32 << 20;
 pub(super) struct Admission {
     pub(super) rules: AccessRules,
     pub(super) is_disk_full: bool,
+    /// Whether a voter with more room is about to lead. A command for which this node lacks the room waits for that.
+    pub(super) awaits_successor: bool,
 }
 
 /// Why the commands of a batch were not checked.
@@ -83,6 +85,7 @@ impl Admission {
             };
             known_access = Some((credential, access));
             let checked = match self.check(&state.data, &command, &access, ctx) {
+                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if self.awaits_successor => return Err(LATER),
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => return Err(Unchecked::NeedsData),
                 // The command, or the whole batch, may repeat an entry that is not applied yet.
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {

@@ -1,7 +1,8 @@
-//! Moves the leader of a region: at an operator's request, or to the site that the region prefers.
+//! Moves the leader of a region: at an operator's request, to a disk with room, or to the site that the region prefers.
 //!
-//! A voter of that site asks for leadership itself, because only it knows whether its copy and its disk are fit to lead.
+//! A voter asks for leadership itself, because only it knows whether its copy and its disk are fit to lead.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -20,14 +21,48 @@ use crate::wire::region::RegionName;
 const FIRST_DELAY: Duration = Duration::from_secs(10);
 /// The time until it asks again. A transfer that fails pauses the writes for an election timeout.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
+/// The least time until it asks a leader again that is short of room, and refuses writes meanwhile.
+const URGENT_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// A voter does not ask while a write of its log has taken this long.
+const MAX_WRITE_TIME: Duration = Duration::from_secs(2);
 
-/// The regions that prefer a site for their leader.
+/// Why this node should replace the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reason {
+    Room,
+    Site,
+}
+
+impl Reason {
+    fn first_delay(self) -> Duration {
+        match self {
+            Reason::Room => Duration::ZERO,
+            Reason::Site => FIRST_DELAY,
+        }
+    }
+
+    fn retry_delay(self, ctx: &mut Context<'_>) -> Duration {
+        match self {
+            // The leader follows the first request. A voter whose transfers fail must not always be the first.
+            Reason::Room => URGENT_RETRY_DELAY + ctx.rng.duration_below(2 * URGENT_RETRY_DELAY),
+            Reason::Site => RETRY_DELAY,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Claim {
+    reason: Reason,
+    /// When this node asks next.
+    due: Time,
+}
+
+/// Decides which groups this node asks to lead.
 #[derive(Debug, Default)]
 pub(super) struct LeaderPreferences {
-    /// The voters in that site, unless they are restarting.
+    /// The voters in the site that each region prefers, unless they are restarting.
     voters: BTreeMap<GroupId, BTreeSet<NodeId>>,
-    /// When this node asks for leadership next.
-    due: BTreeMap<GroupId, Time>,
+    claims: BTreeMap<GroupId, Claim>,
 }
 
 impl LeaderPreferences {
@@ -37,7 +72,7 @@ impl LeaderPreferences {
         for (&group, region) in state.regions() {
             self.add(group, region.name.as_str(), region.voters.iter().copied(), state);
         }
-        self.due.retain(|group, _| self.voters.contains_key(group));
+        self.claims.retain(|group, _| !group.is_created_region() || state.regions().contains_key(group));
     }
 
     fn add(&mut self, group: GroupId, name: &str, voters: impl Iterator<Item = NodeId>, state: &ClusterState) {
@@ -46,23 +81,47 @@ impl LeaderPreferences {
         self.voters.insert(group, preferred.collect());
     }
 
-    /// Asks for the leadership of a group, if this node should have it and the time has come.
-    pub(super) fn claim(&mut self, group: GroupId, status: &ReplicaStatus, is_disk_full: bool, ctx: &mut Context<'_>) {
-        let Some(preferred) = self.voters.get(&group) else { return };
+    /// Asks for the leadership of a group, if this node should have it and the time has come. `is_eligible`: this node is meant to stay
+    /// a voter, and its disk is not full.
+    pub(super) fn claim(&mut self, group: GroupId, status: &ReplicaStatus, is_eligible: bool, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        let is_impaired = is_disk_full || status.is_stalled || status.is_in_repair || status.file_failure.is_some();
-        let has_vote = status.configuration.as_ref().is_some_and(|configuration| configuration.incoming.contains(&ctx.node));
-        let should_lead = preferred.contains(&ctx.node) && has_vote && !is_impaired && status.has_contact(ctx.settings, now);
-        let Some(leader) = status.leader.filter(|leader| should_lead && !preferred.contains(leader)) else {
-            self.due.remove(&group);
-            return;
+        let (leader, reason) = match status.leader.zip(self.reason_to_lead(group, status, ctx.node)) {
+            Some(found) if is_eligible && is_fit_to_lead(status, ctx) => found,
+            Some(_) | None => {
+                self.claims.remove(&group);
+                return;
+            }
         };
-        let due = self.due.entry(group).or_insert(now + FIRST_DELAY);
-        if *due <= now {
-            *due = now + RETRY_DELAY;
+        let first = Claim { reason, due: now + reason.first_delay() };
+        let claim = self.claims.entry(group).or_insert(first);
+        if claim.reason != reason {
+            *claim = first;
+        }
+        if claim.due <= now {
+            claim.due = now + reason.retry_delay(ctx);
             PeerMessage::LeaderWanted { target: ctx.node }.send(group, leader, ctx);
         }
     }
+
+    /// Room counts before the site.
+    fn reason_to_lead(&self, group: GroupId, status: &ReplicaStatus, own: NodeId) -> Option<Reason> {
+        match status.room_beside_leader? {
+            Ordering::Greater => Some(Reason::Room),
+            Ordering::Less => None,
+            Ordering::Equal => {
+                let preferred = self.voters.get(&group)?;
+                (preferred.contains(&own) && !preferred.contains(&status.leader?)).then_some(Reason::Site)
+            }
+        }
+    }
+}
+
+fn is_fit_to_lead(status: &ReplicaStatus, ctx: &Context<'_>) -> bool {
+    let now = ctx.now.time;
+    let is_impaired = status.is_stalled || status.is_in_repair || status.file_failure.is_some() || status.loss.is_some();
+    let disk_hangs = status.oldest_log_write.is_some_and(|since| now.since(since) >= MAX_WRITE_TIME);
+    let has_vote = status.configuration.as_ref().is_some_and(|configuration| configuration.incoming.contains(&ctx.node));
+    has_vote && !is_impaired && !disk_hangs && status.has_contact(ctx.settings, now)
 }
 
 /// Starts a transfer, if this node is the leader and `target` is a voter that can take over at once.

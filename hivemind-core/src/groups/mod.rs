@@ -304,7 +304,8 @@ impl Groups {
 
     pub(crate) fn handle_tick_timer(&mut self, id: GroupId, ctx: &mut Context<'_>) {
         if let Some(Group { members, spare, name, replica, .. }) = self.groups.get(&id) {
-            self.leader_preferences.claim(id, &replica.status, self.environment.is_disk_full, ctx);
+            let stays_voter = members.get(&ctx.node) == Some(&VotingStatus::Voter);
+            self.leader_preferences.claim(id, &replica.status, stays_voter && !self.environment.is_disk_full, ctx);
             self.handle(id, ReplicaInput::Tick { raft_members: members.clone(), spare: spare.clone(), name: name.clone() });
         }
     }

@@ -1,6 +1,7 @@
 //! The replica of a group's data on a voter or learner, with the type of the data erased.
 
 use std::any::Any;
+use std::cmp::Ordering;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -140,10 +141,14 @@ pub(super) struct ReplicaStatus {
     pub(super) needed_voters: Option<BTreeSet<NodeId>>,
     /// The runs of a region.
     pub(super) runs: Option<RunTable>,
-    /// See [`RaftGroup::is_stalled`].
+    /// See [`RaftGroup::stays_behind`].
     pub(super) is_stalled: bool,
     /// See [`RaftGroup::loss`].
     pub(super) loss: Option<LogLoss>,
+    /// See [`RaftGroup::oldest_log_write`].
+    pub(super) oldest_log_write: Option<Time>,
+    /// See [`DiskRoom::compare_with`](super::disk_room::DiskRoom::compare_with). `None` without a leader.
+    pub(super) room_beside_leader: Option<Ordering>,
     pub(super) repair_counts: RepairCounts,
     /// `None` unless the copies are compared.
     pub(super) comparison: Option<ComparisonStatus>,

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_records::internal::name_limiting_voters;
 use hivemind_records::query_queue::{ANSWER_BUDGET, Answering, Asker, AskerAnswer, QueryQueue};
 use hivemind_records::repair::Damage;
 use hivemind_records::store::{Files, ReadError};
@@ -81,7 +82,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             inquiries: Vec::new(),
             admission: Admission::default(),
             files: None,
-            disk_room: DiskRoom::default(),
+            disk_room: DiskRoom::new(),
             repairs: Repairs::default(),
             differing_end: None,
             damage: None,
@@ -111,11 +112,11 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         };
         let from = Answering { data: &state.data, rules: &self.admission.rules, node: ctx.node, now: ctx.now.time };
         // A stalled replica may have gone back behind the position that was confirmed for the query.
-        let answer = match group.is_stalled() {
+        let answer = match group.stays_behind() {
             true => Ok(Some((asker, None))),
             false => self.queries.ask_encoded((asker, query.credential.clone()), &query.body, &from),
         };
-        let is_damaged = || group.is_stalled() || group.has_diverged() || state.region().is_some_and(|region| region.is_damaged());
+        let is_damaged = || group.stays_behind() || group.has_diverged() || state.region().is_some_and(|region| region.is_damaged());
         match (answer, asker) {
             (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => {
                 self.outputs.push_back(ReplicaOutput::Unanswered { request, query })
@@ -157,6 +158,21 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             | PeerMessage::Report { .. }
             | PeerMessage::Leading { .. }
             | PeerMessage::LeaderWanted { .. } => {}
+        }
+    }
+
+    /// Exchanges the room on the disks with the other voters, and tells the data how much it may grow.
+    fn tend_room(&mut self, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        let rules = &self.admission.rules;
+        self.disk_room.measure(group, self.files.as_deref(), self.admission.is_disk_full);
+        self.disk_room.report(self.id, group, rules, ctx);
+        let room_of_others = self.disk_room.room_of_others(group, ctx);
+        group.set_room_of_others(room_of_others);
+        if group.is_leader()
+            && let Some(region) = group.region_mut()
+        {
+            name_limiting_voters(region, &self.disk_room.limiting_nodes(ctx.node, room_of_others), rules);
         }
     }
 
@@ -266,6 +282,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             if let Some(command) = loss.filter(|_| group.stalled_since().is_some()) {
                 group.append_early(command.into(), ctx);
             }
+            return;
+        }
+        // The upkeep would delete history for which the next leader has room.
+        if self.disk_room.awaits_successor(group, &self.admission.rules, ctx) {
             return;
         }
         if self.due_command.is_some_and(|id| group.is_pending(id)) {
@@ -416,7 +436,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
-        self.admission = Admission { rules: rules.clone(), is_disk_full };
+        self.admission = Admission { rules: rules.clone(), is_disk_full, awaits_successor: false };
         if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
             group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
         }
@@ -442,12 +462,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 }
                 group.handle_tick_timer(ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
-                group.set_room_of_others(self.disk_room.least(ctx.now.time));
-                if let Some((leader, files)) = group.leader().zip(self.files.as_deref()) {
-                    let uses_files = || group.state().is_some_and(|state| !state.file_ids().is_empty());
-                    self.disk_room.report((self.id, leader), files, uses_files, ctx);
-                }
-                let led = group.state().filter(|_| group.is_leader());
+                self.tend_room(ctx);
+                let led = self.group.as_ref().filter(|group| group.is_leader()).and_then(RaftGroup::state);
                 self.problems = led.map(|state| state.data.problems(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
                 self.repairs.chosen = raft_members;
                 self.tend_copy(&name, ctx);
@@ -490,6 +506,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 match output {
                     GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
                     GroupOutput::Proposed { proposal, deadline } => {
+                        self.disk_room.measure(group, self.files.as_deref(), self.admission.is_disk_full);
+                        self.admission.awaits_successor = self.disk_room.awaits_successor(group, &self.admission.rules, ctx);
                         if let Some(proposal) = self.admission.admit(group, proposal, may_use_data, ctx) {
                             self.unchecked = Some(GroupOutput::Proposed { proposal, deadline });
                             return false;
@@ -536,8 +554,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             configuration: state.map(StateMachine::configuration),
             needed_voters: state.map(|_| group.needed_voters()),
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
-            is_stalled: group.is_stalled(),
             loss: group.loss(),
+            is_stalled: group.stays_behind(),
+            oldest_log_write: group.oldest_log_write(),
+            room_beside_leader: group.leader().map(|leader| self.disk_room.compare_with(leader)),
             repair_counts: group.repair_counts,
             is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
             comparison: group.comparison_status(),

@@ -13,7 +13,7 @@ const MAX_SHORT_BYTES: usize = 128;
 /// All but the first variant need the feature `records-3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PeerMessage {
-    /// To the leader: the [room](hivemind_records::store::Files::room) on the disk of the sender.
+    /// To the leader, or from one that is short of room: the [room](hivemind_records::store::Files::room) on the disk of the sender.
     Room(i64),
     /// A question about the present state of the receiver.
     Question {

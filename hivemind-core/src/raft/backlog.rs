@@ -129,6 +129,11 @@ impl<S: StateMachine> RaftGroup<S> {
         self.backlog.stalled_since.is_some() || self.backlog.awaits_state || self.backlog.has_diverged
     }
 
+    /// Whether the replica is stalled, or its disk cannot take the state of the leader. Other voters must answer its requests.
+    pub(crate) fn stays_behind(&self) -> bool {
+        self.is_stalled() || (!self.is_leader() && self.transfer_failure().is_some())
+    }
+
     /// Call this at each tick.
     pub(super) fn tend_backlog(&mut self) {
         self.backlog.failed = None;

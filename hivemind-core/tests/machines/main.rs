@@ -29,6 +29,7 @@ mod local_sessions;
 mod log_failures;
 mod lost_disk;
 mod lost_entries;
+mod low_disks;
 mod memory_disk;
 mod nat;
 mod network;

@@ -174,16 +174,16 @@ fn a_full_disk_is_a_problem_and_loses_nothing() {
 }
 
 #[test]
-fn the_smallest_disk_limits_the_region() {
+fn the_disks_of_a_running_majority_limit_the_region() {
     let mut net = cluster(&VOTERS);
     let limit = |net: &Network| net.machine("v1").group_data::<Region>(GLOBAL).unwrap().limit(u64::MAX) >> 20;
     net.disk("v1").files.set_capacity(Some(9_000 << 20));
     net.disk("v3").files.set_capacity(Some((2_000 << 20) + 500_000));
     net.run(seconds(2));
-    assert_eq!(limit(&net), 2_000);
-    net.kill("v3");
+    assert!((8_000..=9_000).contains(&limit(&net)));
+    net.kill("v2");
     net.run(seconds(11));
-    assert!(limit(&net) > 8_000);
+    assert_eq!(limit(&net), 2_000);
 }
 
 #[test]

@@ -24,6 +24,11 @@ pub(crate) fn cluster(max_bytes: u64) -> Network {
     net
 }
 
+pub(crate) fn set_disk_full(net: &mut Network, name: &str, is_full: bool) {
+    let finding = Finding { kind: ProblemKind::DiskFull, message: "full".to_owned() };
+    net.handle(name, Input::DriverFindings { findings: if is_full { vec![finding] } else { Vec::new() } });
+}
+
 /// Proposes 2,000 bytes as this batch. No time passes.
 fn write(net: &mut Network, request: u64, batch: u128) {
     let record = NewRecord::new(Subject::new("a").expect("a valid key"), vec![0; 2_000].into());
@@ -57,8 +62,9 @@ fn a_full_region_answers_a_repeated_write_like_the_first_one() {
 fn a_leader_with_a_full_disk_recognizes_a_write_before_and_after_it_is_applied() {
     let mut net = cluster(1 << 20);
     write(&mut net, 1, 7);
-    let findings = vec![Finding { kind: ProblemKind::DiskFull, message: "full".to_owned() }];
-    net.handle(LEADER, Input::DriverFindings { findings });
+    for name in [LEADER, "v2", "v3"] {
+        set_disk_full(&mut net, name, true);
+    }
     assert!(!net.nodes[LEADER].replies.contains_key(&RequestId(1)), "the first attempt waits for the followers");
     write(&mut net, 2, 7);
     let first = outcome(&mut net, 1);

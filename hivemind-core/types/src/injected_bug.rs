@@ -99,4 +99,6 @@ pub enum InjectedBug {
     PortResultsIgnored,
     /// S8: a voter ignores the evidence that its disk has lost entries, and elects a leader that lacks them.
     LostEntriesIgnored,
+    /// L7: a leader that is short of room stays leader, and the fullest disk limits a region.
+    ShortVoterStopsWrites,
 }

@@ -32,7 +32,7 @@ pub enum ClientError {
     },
     /// The disk of the leader is almost full. Only deletions are possible.
     #[error(
-        "the disk of the region's leader is almost full, so this stream accepts only deletions; free some space there: `hivemind problems`"
+        "the disk of a voter that the region needs is almost full, so this stream accepts only deletions; free some space there: `hivemind problems`"
     )]
     NoDiskSpace,
     /// The request is too large. Nothing was changed.

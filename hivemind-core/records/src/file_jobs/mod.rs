@@ -4,10 +4,12 @@ mod mending;
 mod merges;
 mod verification;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hivemind_types::caught_panic::catch_panic;
+use hivemind_types::ids::NodeName;
 use hivemind_types::time::Time;
 
 use crate::request::Rules;
@@ -52,11 +54,13 @@ impl Failure {
 #[derive(Clone)]
 pub(crate) struct FileJobs {
     pub(crate) files: Arc<dyn Files>,
-    /// The least room on the disks of the other voters, in bytes.
+    /// The least room on the disks of the other voters that the leader needs for a majority, in bytes.
     pub(crate) room_of_others: i64,
     /// That of new files.
     pub(crate) layout: Layout,
     confirmation: Option<Outcome<()>>,
+    /// The voters whose disks limit the region. Only the leader knows them.
+    pub(crate) limiting_voters: BTreeSet<NodeName>,
     flush: Option<(Vec<MapName>, Outcome<Vec<Part>>)>,
     flush_failure: Failure,
     is_out_of_memory: bool,
@@ -84,6 +88,7 @@ impl FileJobs {
             room_of_others: i64::MAX,
             layout: Layout::Plain,
             confirmation: None,
+            limiting_voters: BTreeSet::new(),
             flush: None,
             flush_failure: Failure::default(),
             is_out_of_memory: false,
@@ -96,7 +101,7 @@ impl FileJobs {
         }
     }
 
-    /// The least room on the disk of any voter.
+    /// The room that this node and a majority of the voters have.
     pub(crate) fn room(&self) -> i64 {
         self.files.room().min(self.room_of_others)
     }

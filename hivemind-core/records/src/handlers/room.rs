@@ -1,10 +1,11 @@
 //! Shares the room of a region among its streams, so that none can stop the others.
 //!
-//! A region with files is full when the disk of one of its voters is. A full region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
+//! A region with files is full when its leader has no room, or no majority of its voters. A full region has a reserve of half its limit, but
+//! at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
 //! stop first, and each one that stops leaves as much room as it has taken. The history of tables gives way to new records, except for an
 //! eighth of the limit, which watchers need.
 //!
-//! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares each stream with its own free space.
+//! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares each stream with the free space.
 
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
@@ -16,6 +17,8 @@ use crate::stream::Stream;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
+/// Followers that are short of room can still store a stream of this size in the space that they keep free. In bytes.
+const SMALL_STREAM_BYTES: u64 = 4 << 20;
 /// The limit of a region that is only in memory, unless the settings have one. A region with files can always have this much.
 pub const MEMORY_LIMIT: u64 = 256 << 20;
 
@@ -72,11 +75,20 @@ impl<'a> Room<'a> {
         Ok(())
     }
 
-    /// Whether the disk of this node is too full for more of a stream. Its records also take room in the Raft log, so they count twice.
+    /// Whether the disk of this node, or those of a majority, are too full for more of a stream.
     fn exceeds_disk(&self, stream: &Stream) -> bool {
         let Some(disk) = self.disk else { return false };
-        let left = disk.files.room_with_reserve();
-        left < DISK_RESERVE && stream.live_bytes() > left / 2
+        // Its records also take room in the Raft log, so they count twice.
+        let exceeds = |left: u64| left < DISK_RESERVE && stream.live_bytes() > left / 2;
+        let others_count = disk.room_of_others != i64::MIN && stream.live_bytes() > SMALL_STREAM_BYTES;
+        exceeds(disk.files.room_with_reserve()) || (others_count && exceeds(DISK_RESERVE.saturating_add_signed(disk.room_of_others)))
+    }
+
+    /// Names the disks that limit the region, for a problem.
+    fn limiting_disks(&self) -> String {
+        let names: Vec<&str> = self.disk.iter().flat_map(|disk| &disk.limiting_voters).map(|name| name.as_str()).collect();
+        let hosts = if names.is_empty() { "this host".to_owned() } else { names.join(" and of ") };
+        format!("the disk with the data folder of {hosts}")
     }
 
     /// The first few streams that a rule stops, for a problem.
@@ -106,15 +118,16 @@ impl<'a> Room<'a> {
         let max_bytes = self.limit();
         let (limit, list) = (format!("{} MiB", max_bytes >> 20), format!("`hivemind stream list --region {name}`"));
         // The free space changes all the time, and the text of a problem must not.
-        let (room, limit) = match is_set || max_bytes == MEMORY_LIMIT {
-            true => (format!("its {limit}"), format!("its limit of {limit}")),
-            false => ("the room on the disk of a voter".to_owned(), "the end of the room on the disk of a voter".to_owned()),
+        let disks = self.limiting_disks();
+        let (room, limit, first_advice) = match is_set || self.disk.is_none_or(|disk| disk.room() == i64::MIN) {
+            true => (format!("its {limit}"), format!("its limit of {limit}"), ""),
+            false => (format!("the room on {disks}"), format!("the end of the room on {disks}"), "free some space there, "),
         };
         let Some(share) = self.share_of_reserve(max_bytes) else {
             if let Some(names) = self.names_of(|stream| self.exceeds_disk(stream)) {
                 return Some(format!(
-                    "the disk of this host is almost full, so the region {name} accepts only deletions in its large streams: {names}; free \
-                     some space, or delete records: {list} shows their sizes"
+                    "{disks} is almost full, so the region {name} accepts only deletions in its large streams: {names}; free \
+                     some space there, or delete records: {list} shows their sizes"
                 ));
             }
             let is_almost_full = self.streams.bytes() - self.history_bytes() >= max_bytes / 10 * 9;
@@ -123,7 +136,7 @@ impl<'a> Room<'a> {
         let stopped = self.names_of(|stream| stream.live_bytes() >= share || self.exceeds_disk(stream));
         let stopped = stopped.map(|names| format!(", and accepts only deletions in its large streams: {names}")).unwrap_or_default();
         Some(format!(
-            "the region {name} has reached {limit}{stopped}; delete records, or lower the limits of its streams: {list} shows \
+            "the region {name} has reached {limit}{stopped}; {first_advice}delete records, or lower the limits of its streams: {list} shows \
              their sizes"
         ))
     }

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 
 use super::state::RegionState;
 use crate::file_jobs::FileJobs;
 use crate::request::Rules;
+use crate::request::access::AccessRules;
 use crate::state::snapshot;
 use crate::storage::{FileError, FileId, Files};
 
@@ -25,7 +27,7 @@ pub trait FileBacked {
     /// memory to files, so that a manifest is small now.
     fn tend(&mut self, now: Time) -> bool;
 
-    /// Sets the least [`Files::room`] of the other voters.
+    /// Sets the least [`Files::room`] of the other voters that the leader needs for a majority.
     fn set_room_of_others(&mut self, bytes: i64);
 
     /// Why the last job has failed. It is repeated.
@@ -39,6 +41,13 @@ pub trait FileBacked {
     /// See [`FileBacked::region`].
     fn region_mut(&mut self) -> Option<&mut RegionState> {
         None
+    }
+}
+
+/// Tells a region which voters have the disks that limit it, so that its problems can name them.
+pub fn name_limiting_voters(region: &mut RegionState, voters: &[NodeId], rules: &AccessRules) {
+    if let Some(jobs) = &mut region.jobs {
+        jobs.limiting_voters = voters.iter().filter_map(|voter| rules.name_of(*voter)).collect();
     }
 }
 

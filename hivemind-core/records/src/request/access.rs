@@ -333,6 +333,10 @@ impl AccessRules {
         self.features.iter().any(|feature| feature.as_str() == name)
     }
 
+    pub(crate) fn name_of(&self, member: NodeId) -> Option<NodeName> {
+        self.members.get(&member).map(|member| member.name.clone())
+    }
+
     /// Whether a tie is known to have ended. Rules that are older than the tie do not know its member yet.
     pub(crate) fn has_ended(&self, tie: MemberTie) -> bool {
         let Some(state) = self.cluster_state.as_ref().filter(|state| state.is_full()) else { return false };
