@@ -2,6 +2,7 @@
 //! files to findings. Its test applies it to bad and good samples first, then to the workspace.
 
 mod determinism;
+mod disk_writers;
 mod documentation;
 mod floors;
 mod forbidden_code;

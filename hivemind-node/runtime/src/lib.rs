@@ -49,9 +49,16 @@ pub use state_machine::{Replicated, StateMachine, StateMachineError};
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use hivemind_storage::internal::{DiskBudget, DiskUse};
+
     /// The member that a node was at the end of its last run. Its first view may be newer.
     pub fn stored_member(node: &crate::Node) -> Option<&hivemind_core::wire::member_info::MemberInfo> {
         node.stored_member.as_ref()
+    }
+
+    /// The budget that each writer to the data folder of a node must ask.
+    pub fn disk_budget(node: &crate::NodeHandle) -> DiskBudget {
+        node.disk_budget.clone()
     }
 
     /// Lets the roles of a node compute their desired states again, after a change of their settings.

@@ -5,6 +5,8 @@
 //!
 //! A broken cache never stops a node, and is moved aside. A node that is cut off cannot fetch the data again, so a spare file has the same
 //! content. The cache of a newer version stays as it is, and the node runs without one.
+//!
+//! While the disk has no room, the content is in memory. The files keep an earlier state, like those of a node that was switched off.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,6 +20,8 @@ use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::disk_budget::{DiskBudget, DiskUse};
+
 const MAGIC: &[u8; 8] = b"hm:cach1";
 const LENGTH: usize = 8;
 const HEADER: usize = LENGTH + 4;
@@ -25,6 +29,8 @@ const HEADER: usize = LENGTH + 4;
 const CHANGE_LIMIT: usize = 64 << 20;
 /// A smaller file is never rewritten.
 const MIN_REWRITE: u64 = 1 << 20;
+/// A new file needs this many bytes of room besides its content.
+const MIN_ROOM: usize = 16 << 10;
 /// Suffix of a damaged cache, which is kept for analysis until the next one.
 const DAMAGED_SUFFIX: &str = ".damaged";
 /// Suffix of the file that replaces a missing or damaged cache.
@@ -49,10 +55,23 @@ pub(super) enum Change {
     Clear,
 }
 
+impl Change {
+    fn apply_to(self, entries: &mut Entries) {
+        match self {
+            Change::Put(key, Some(value)) => drop(entries.insert(key, value)),
+            Change::Put(key, None) => drop(entries.remove(&key)),
+            Change::Clear => entries.clear(),
+        }
+    }
+}
+
 /// A file of keys and values that the node can get again from others.
 #[derive(Debug)]
 pub(super) struct Cache {
     path: PathBuf,
+    budget: DiskBudget,
+    /// The whole content, while the disk has no room for it. Both files are closed then.
+    unsaved: Option<Entries>,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
     /// After a failure it is `None`, and the file keeps an earlier state, like that of a node that was switched off.
@@ -66,12 +85,12 @@ type Entries = BTreeMap<Bytes, Bytes>;
 
 impl Cache {
     /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and uses the spare.
-    pub(super) fn open(path: PathBuf) -> (Self, Vec<(Bytes, Bytes)>) {
+    pub(super) fn open(path: PathBuf, budget: DiskBudget) -> (Self, Vec<(Bytes, Bytes)>) {
         let entries = read(&path);
         if let Err(error @ CacheError::Newer) = &entries {
             tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
             let failure = Arc::new(OnceLock::from(format!("{error}. Install that version, or move {} aside", path.display())));
-            return (Cache { path, file: None, spare: None, failure }, Vec::new());
+            return (Cache { path, budget, file: None, spare: None, unsaved: None, failure }, Vec::new());
         }
         let mut entries = entries.unwrap_or_else(|error| {
             let aside = move_aside(&path);
@@ -82,14 +101,38 @@ impl Cache {
         if !path.exists() {
             entries = read(&spare_path).unwrap_or_default();
         }
-        let file = CacheFile::create(&path, &entries);
-        let spare = CacheFile::create(&spare_path, &entries).ok();
-        let failure = Arc::new(OnceLock::new());
-        if let Err(error) = &file {
-            failure.get_or_init(|| error.to_string());
-            tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
+        let content = entries.clone().into_iter().collect();
+        let mut cache = Cache { path, budget, file: None, spare: None, unsaved: Some(entries), failure: Arc::default() };
+        cache.save_all();
+        (cache, content)
+    }
+
+    /// Replaces both files with the unsaved content, if the disk has room for that.
+    fn save_all(&mut self) {
+        let has_room = |bytes: usize| self.budget.check(DiskUse::Cache, 2 * bytes as u64).is_ok();
+        let size = |entries: &Entries| entries.iter().map(|(key, value)| HEADER + key.len() + value.len()).sum::<usize>();
+        let Some(entries) = self.unsaved.take_if(|entries| has_room(MIN_ROOM) && has_room(MIN_ROOM + size(entries))) else { return };
+        self.spare = CacheFile::create(&with_suffix(&self.path, SPARE_SUFFIX), &entries).ok();
+        match CacheFile::create(&self.path, &entries) {
+            Ok(file) => self.file = Some(file),
+            Err(error) => {
+                self.failure.get_or_init(|| error.to_string());
+                tracing::warn!(file = %self.path.display(), %error, "cannot create a cache; running without one");
+            }
         }
-        (Cache { path, file: file.ok(), spare, failure }, entries.into_iter().collect())
+    }
+
+    /// Moves the content to memory if the files have no room for a record of this size.
+    fn pause_without_room(&mut self, bytes: u64) {
+        let Some(file) = &self.file else { return };
+        let of_rewrite = if file.length + bytes > file.max_length() { file.length + bytes } else { 0 };
+        if self.budget.check(DiskUse::Cache, 2 * bytes + of_rewrite).is_err()
+            && let Ok(entries) = read(&self.path)
+        {
+            self.unsaved = Some(entries);
+            self.file = None;
+            self.spare = None;
+        }
     }
 
     /// Applies `changes` in order. After a failure the cache is moved aside and ignores further changes.
@@ -98,13 +141,24 @@ impl Cache {
             return;
         }
         let record = record(changes);
+        self.pause_without_room(record.len() as u64);
         let spare_path = with_suffix(&self.path, SPARE_SUFFIX);
         if self.spare.as_mut().is_some_and(|spare| spare.append(&spare_path, &record).is_err()) {
             self.spare = None;
         }
         // What was cleared must not return. If this fails too, the node still rejects the data of another cluster.
-        if self.spare.is_none() && changes.iter().any(|change| matches!(change, Change::Clear)) {
+        let clears = changes.iter().any(|change| matches!(change, Change::Clear));
+        if self.spare.is_none() && clears {
             fs::remove_file(&spare_path).ok();
+        }
+        if let Some(entries) = &mut self.unsaved {
+            if clears {
+                fs::remove_file(&self.path).ok();
+            }
+            for change in changes {
+                change.clone().apply_to(entries);
+            }
+            return self.save_all();
         }
         let Some(file) = self.file.as_mut() else { return };
         if let Err(error) = file.append(&self.path, &record) {
@@ -143,14 +197,15 @@ impl CacheFile {
     fn append(&mut self, path: &Path, record: &[u8]) -> Result<(), CacheError> {
         self.file.write_all(record)?;
         self.length += record.len() as u64;
-        if self.needs_rewrite() {
+        if self.length > self.max_length() {
             *self = CacheFile::create(path, &read(path)?)?;
         }
         Ok(())
     }
 
-    fn needs_rewrite(&self) -> bool {
-        self.length > (2 * self.initial_length).max(MIN_REWRITE)
+    /// A longer file is rewritten.
+    fn max_length(&self) -> u64 {
+        (2 * self.initial_length).max(MIN_REWRITE)
     }
 }
 
@@ -198,11 +253,7 @@ fn read(path: &Path) -> Result<Entries, CacheError> {
 fn apply_record(mut body: &[u8], entries: &mut Entries) -> Result<(), CacheError> {
     while !body.is_empty() {
         let (change, length) = codec::decode_prefix::<Change, CHANGE_LIMIT>(body).map_err(|_| CacheError::Damaged)?;
-        match change {
-            Change::Put(key, Some(value)) => drop(entries.insert(key, value)),
-            Change::Put(key, None) => drop(entries.remove(&key)),
-            Change::Clear => entries.clear(),
-        }
+        change.apply_to(entries);
         body = &body[length..];
     }
     Ok(())
@@ -236,7 +287,7 @@ mod tests {
     fn a_file_is_rewritten_before_it_is_much_larger_than_its_content() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cache");
-        let (mut cache, _) = Cache::open(path.clone());
+        let (mut cache, _) = Cache::open(path.clone(), DiskBudget::default());
         let large = "x".repeat(100 << 10);
         cache.apply(&[put("kept", Some(large.clone()))]);
         for _ in 0..100 {
@@ -245,7 +296,7 @@ mod tests {
             assert!(fs::metadata(&path).unwrap().len() < 2 * MIN_REWRITE);
         }
         drop(cache);
-        let keys: Vec<Bytes> = Cache::open(path).1.into_iter().map(|(key, _)| key).collect();
+        let keys: Vec<Bytes> = Cache::open(path, DiskBudget::default()).1.into_iter().map(|(key, _)| key).collect();
         assert_eq!(keys, ["changed", "kept"]);
     }
 
@@ -253,7 +304,7 @@ mod tests {
     fn an_interrupted_write_loses_only_its_own_batch() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cache");
-        let (mut cache, _) = Cache::open(path.clone());
+        let (mut cache, _) = Cache::open(path.clone(), DiskBudget::default());
         cache.apply(&[put("a", Some("1".to_owned()))]);
         let complete = fs::read(&path).unwrap().len();
         cache.apply(&[put("a", None), put("b", Some("2".to_owned()))]);
@@ -261,11 +312,11 @@ mod tests {
         let content = fs::read(&path).unwrap();
         for length in complete..content.len() {
             fs::write(&path, &content[..length]).unwrap();
-            let (mut cache, entries) = Cache::open(path.clone());
+            let (mut cache, entries) = Cache::open(path.clone(), DiskBudget::default());
             assert_eq!(entries, [("a".into(), "1".into())], "{length} bytes");
             cache.apply(&[put("c", Some("3".to_owned()))]);
             drop(cache);
-            assert_eq!(Cache::open(path.clone()).1.len(), 2);
+            assert_eq!(Cache::open(path.clone(), DiskBudget::default()).1.len(), 2);
         }
     }
 
@@ -273,7 +324,7 @@ mod tests {
     fn a_cache_on_a_full_disk_keeps_its_earlier_content_for_the_next_start() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cache");
-        let (mut cache, _) = Cache::open(path.clone());
+        let (mut cache, _) = Cache::open(path.clone(), DiskBudget::default());
         cache.apply(&[put("a", Some("0".to_owned()))]);
         for file in [&mut cache.file, &mut cache.spare] {
             file.as_mut().unwrap().file = File::options().write(true).open("/dev/full").unwrap();
@@ -281,6 +332,24 @@ mod tests {
         cache.apply(&[put("a", Some("1".to_owned()))]);
         cache.apply(&[put("b", Some("2".to_owned()))]);
         assert!(!path.exists());
-        assert_eq!(Cache::open(path).1, [("a".into(), "0".into())]);
+        assert_eq!(Cache::open(path, DiskBudget::default()).1, [("a".into(), "0".into())]);
+    }
+
+    #[test]
+    fn a_cache_without_room_keeps_its_file_and_catches_up_without_a_restart() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("cache");
+        let budget = DiskBudget::default();
+        let (mut cache, _) = Cache::open(path.clone(), budget.clone());
+        for (key, free, saved) in [("a", 1 << 20, 1), ("b", 0, 1), ("c", 0, 1), ("d", 1 << 20, 4), ("e", 1 << 20, 5)] {
+            budget.simulate(1 << 30, free);
+            cache.apply(&[put(key, Some("1".to_owned()))]);
+            assert_eq!(read(&path).unwrap().len(), saved, "after {key}");
+        }
+        assert_eq!(cache.failure.get(), None);
+
+        budget.simulate(1 << 30, 0);
+        cache.apply(&[Change::Clear]);
+        assert_eq!(Cache::open(path, budget).1, []);
     }
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
 
+use super::disk_budget::Space;
 use super::error::{OpenError, WriteError};
 
 /// The format of a new folder. It stays until the node sees an enabled feature, so that older versions can open the folder.
@@ -109,10 +110,8 @@ pub(super) fn create(path: &Path) -> Result<(), OpenError> {
 /// Whether the disk of a folder can take this many bytes, and a few small writes.
 pub(super) fn has_room(path: &Path, bytes: u64) -> io::Result<bool> {
     const SMALL_WRITES: u64 = 64 << 10;
-    let disk = rustix::fs::statvfs(path)?;
-    let free_blocks = if rustix::process::geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };
-    // A file system without a limit reports no blocks at all.
-    Ok(disk.f_blocks == 0 || free_blocks.saturating_mul(disk.f_frsize) >= bytes + SMALL_WRITES)
+    let space = Space::of(path)?;
+    Ok(space.size == 0 || space.usable >= bytes + SMALL_WRITES)
 }
 
 pub(super) fn file_names(path: &Path) -> Result<Vec<String>, OpenError> {
@@ -169,8 +168,11 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     }
     file.set_len(0).map_err(failed)?;
     file.rewind().map_err(failed)?;
-    writeln!(file, "{}", std::process::id()).map_err(failed)?;
-    Ok(file)
+    match writeln!(file, "{}", std::process::id()) {
+        // Only the holder of the lock can make room.
+        Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(file),
+        written => written.map(|()| file).map_err(failed),
+    }
 }
 
 /// The number in the format file of a folder, whatever follows it.

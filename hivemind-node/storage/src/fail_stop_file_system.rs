@@ -12,7 +12,7 @@
 
 use std::io::{self, Seek, SeekFrom, Write};
 use std::panic::{self, AssertUnwindSafe};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_atomic_file as atomic_file;
@@ -20,6 +20,7 @@ use hivemind_atomic_file::internal::open_patiently;
 use raft_engine::Engine;
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 
+use super::data_folder::has_room;
 use super::log_files::{LogFile, Queue};
 use super::log_receipt::OpenReceipt;
 
@@ -109,6 +110,7 @@ impl<F: FileSystem> FailStopFileSystem<F> {
         let syncs_every_record = file.is_some_and(|file| file.queue == Queue::Rewrite);
         FailStopHandle {
             inner: Arc::new(inner),
+            path: path.to_owned(),
             failure: self.failure.clone(),
             file,
             receipt: Arc::clone(&self.receipt),
@@ -166,6 +168,7 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 #[derive(Debug)]
 pub(super) struct FailStopHandle<H> {
     inner: Arc<H>,
+    path: PathBuf,
     failure: FirstFailure,
     /// `None` for a file without records.
     file: Option<LogFile>,
@@ -262,6 +265,10 @@ impl<F: FileSystem> WriteExt for FailStopWriter<F> {
         self.handle.failure.check()?;
         // No client waits for rewritten records, so speed is not worth the room.
         if self.handle.syncs_every_record {
+            return Ok(());
+        }
+        // Other files need the last room. Some file systems also keep what a failed allocation has taken.
+        if matches!(has_room(&self.handle.path, 2 * size as u64), Ok(false)) {
             return Ok(());
         }
         self.inner.allocate(offset, size).inspect(|()| self.allocated = offset + size)

@@ -1,13 +1,16 @@
 //! The logs of all Raft groups but the control plane's. A thread of their own can write them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RecoveredRaftLog, Write};
 
 use super::data_folder::{DataFolder, has_room};
+use super::disk_budget::DiskBudget;
 use super::error::{OpenError, WriteError};
+use super::log_budget::LogBudget;
 use super::raft_folders::RaftFolders;
 use super::raft_store::RaftStore;
 use super::record_files::lock;
@@ -40,11 +43,18 @@ pub(super) struct Logs {
     is_reopened: bool,
     /// Whether an error has prevented [`Logs::drop_installed`].
     must_drop_installed: bool,
+    budget: LogBudget,
 }
 
 impl Logs {
-    pub(super) fn new(store: RaftStore, owner: Option<LogOwner>, expected: BTreeSet<GroupId>, error: Option<String>) -> Self {
-        Logs { store, owner, expected, error, is_reopened: false, must_drop_installed: false }
+    pub(super) fn new(
+        store: RaftStore,
+        owner: Option<LogOwner>,
+        expected: BTreeSet<GroupId>,
+        error: Option<String>,
+        budget: DiskBudget,
+    ) -> Self {
+        Logs { store, owner, expected, error, is_reopened: false, must_drop_installed: false, budget: LogBudget::new(budget) }
     }
 
     /// Changes the store, unless it has failed.
@@ -70,11 +80,14 @@ impl Logs {
     }
 
     /// Stages a write to the log of a group.
-    pub(super) fn stage(&mut self, write: &Write) -> Result<(), WriteError> {
+    pub(super) fn stage(&mut self, write: &Write, data_folder: &Path) -> Result<(), WriteError> {
         let owner = self.owner.ok_or(WriteError::WITHOUT_ID)?;
         let (Write::Raft { group, write }, true) = (write, write.is_of_group()) else {
             return Err(WriteError::InvalidWrite { why: "it does not belong to the log of a region" });
         };
+        if self.error.is_none() {
+            self.error = self.budget.check(write).err().map(|error| WriteError::io(data_folder, error).cause());
+        }
         self.change(|store| store.write(owner, *group, write));
         Ok(())
     }
@@ -111,6 +124,9 @@ impl GroupLogs {
         logs.is_reopened = false;
         // A write to a store without a log would replace the files.
         logs.error.get_or_insert_with(|| "the logs are closed".into());
+        if !logs.budget.allows_opening() {
+            return Err(OpenError::DiskFull { path: path.to_path_buf() }.cause());
+        }
         logs.store.replace(RaftStore::without_log(folders.clone()));
         let (mut store, mut found) = RaftStore::open(folders, logs.owner, &logs.expected).map_err(|error| error.cause())?;
         if logs.must_drop_installed {
@@ -141,7 +157,7 @@ impl GroupLogs {
     /// [`WriteError::InvalidWrite`].
     pub fn write(&self, writes: &[Write]) -> Result<Written, WriteError> {
         self.with(|logs| {
-            writes.iter().try_for_each(|write| logs.stage(write))?;
+            writes.iter().try_for_each(|write| logs.stage(write, self.folder.path()))?;
             logs.change(RaftStore::commit);
             Ok(Written { groups_error: logs.error.clone() })
         })

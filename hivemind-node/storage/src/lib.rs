@@ -7,6 +7,7 @@ mod cache;
 pub mod checksummed_file;
 mod damaged_files;
 mod data_folder;
+mod disk_budget;
 mod error;
 mod fail_stop_file_system;
 mod file_lock;
@@ -14,6 +15,7 @@ mod files_in_memory;
 mod group_logs;
 mod identity_file;
 pub mod legacy;
+mod log_budget;
 mod log_check;
 mod log_cleaner;
 mod log_files;
@@ -33,6 +35,7 @@ mod scramble;
 mod setup_marker;
 mod slot_files;
 mod snapshot_files;
+mod start_reserve;
 mod stored_entry;
 #[cfg(test)]
 mod tests;
@@ -59,6 +62,7 @@ pub use cache::read_cache;
 use cache::{Cache, Change as CacheChange};
 pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
+use disk_budget::DiskBudget;
 use files_in_memory::FilesInMemory;
 use group_logs::Logs;
 use identity_file::IdentityFile;
@@ -70,7 +74,17 @@ use snapshot_files::LogOwner;
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
     pub use crate::log_check::LogCheck;
+    pub use crate::start_reserve::keep_start_reserve;
+
+    /// The budget of the data folder. It has no limit without one.
+    pub fn disk_budget(storage: &crate::Storage) -> DiskBudget {
+        match &storage.backend {
+            crate::Backend::Disk(disk) => disk.budget.clone(),
+            crate::Backend::Memory { .. } => DiskBudget::default(),
+        }
+    }
 }
 
 /// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the
@@ -218,6 +232,7 @@ impl Storage {
 
 struct Disk {
     folder: Arc<DataFolder>,
+    budget: DiskBudget,
     identity: IdentityFile,
     own: OwnConfigFile,
     cache: Cache,
@@ -254,11 +269,14 @@ impl Drop for Disk {
 impl Disk {
     fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Self, RecoveredState), OpenError> {
         let folder = Arc::new(DataFolder::open(dir)?);
+        let budget = DiskBudget::of(dir);
+        start_reserve::make_room(dir, &budget);
         crate::legacy::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;
         let owner = identity.identity().and_then(log_owner);
         let expected = identity.identity().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
+        budget.set_has_regions(!expected.is_empty());
         let (control, mut raft_logs) = RaftStore::open(RaftFolders::Control(folder.path().to_path_buf()), owner, &expected)?;
         let other_groups = RaftFolders::Others(folder.path().to_path_buf());
         let (groups, groups_error) = match RaftStore::open(other_groups.clone(), owner, &expected) {
@@ -275,13 +293,14 @@ impl Disk {
             }
         };
         raft_logs.extend(slot_files::read(folder.path())?);
-        let (cache, records) = Cache::open(folder.join("cache"));
+        let (cache, records) = Cache::open(folder.join("cache"), budget.clone());
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
-        let records = RecordFiles::open(folder.path())?;
-        let groups = GroupLogs::new(Logs::new(groups, owner, expected, groups_error.clone()), Arc::clone(&folder));
+        let records = RecordFiles::open(folder.path(), budget.clone())?;
+        let groups = GroupLogs::new(Logs::new(groups, owner, expected, groups_error.clone(), budget.clone()), Arc::clone(&folder));
         Ok((
             Disk {
                 folder,
+                budget,
                 identity,
                 own,
                 cache,
@@ -330,6 +349,7 @@ impl Disk {
             Write::Identity(identity) => {
                 self.commit()?;
                 self.identity.write(identity)?;
+                self.budget.set_has_regions(!identity.raft_groups.is_empty());
                 self.groups.with(|logs| {
                     logs.owner = log_owner(identity);
                     logs.expected.clone_from(&identity.raft_groups);
@@ -344,7 +364,7 @@ impl Disk {
                 let owner = self.identity.identity().and_then(log_owner).ok_or(WriteError::WITHOUT_ID)?;
                 self.control.write(owner, GroupId::CONTROL, write)
             }
-            Write::Raft { .. } => self.groups.with(|logs| logs.stage(write)),
+            Write::Raft { .. } => self.groups.with(|logs| logs.stage(write, self.folder.path())),
             Write::DropRaftLogs { keeps_regions: false } => {
                 self.control.discard()?;
                 self.groups.with(Logs::drop_all)

@@ -17,6 +17,7 @@ use hivemind_core::storage::{File, FileError, FileId, FileReader, Files, Job, Ne
 
 use super::block_cache::BlockCache;
 use super::data_folder;
+use super::disk_budget::{DiskBudget, DiskUse};
 use super::error::OpenError;
 
 pub(super) const FOLDER: &str = "records";
@@ -62,6 +63,7 @@ struct Folder {
     /// The data folder is not locked any more, so no name may change.
     is_closed: AtomicBool,
     room: AtomicI64,
+    budget: DiskBudget,
     damaged: Arc<Mutex<BTreeSet<FileId>>>,
     cache: Arc<Mutex<BlockCache>>,
 }
@@ -115,7 +117,7 @@ fn parse_name(name: &str) -> Option<FileId> {
 
 impl RecordFiles {
     /// Lists the files, and removes unfinished ones. The folder is created with the first file.
-    pub(super) fn open(data_folder: &Path) -> Result<Self, OpenError> {
+    pub(super) fn open(data_folder: &Path, budget: DiskBudget) -> Result<Self, OpenError> {
         let (path, room) = (data_folder.join(FOLDER), AtomicI64::new(i64::MAX / 2));
         let folder = Folder {
             path,
@@ -123,6 +125,7 @@ impl RecordFiles {
             changing: Mutex::default(),
             is_closed: AtomicBool::new(false),
             room,
+            budget,
             damaged: Arc::default(),
             cache: Arc::default(),
         };
@@ -308,6 +311,7 @@ struct TemporaryFile {
 
 impl NewFile for TemporaryFile {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
+        self.folder.budget.check(DiskUse::RecordFiles, bytes.len() as u64).map_err(|error| failed(&self.folder.path, &error))?;
         self.folder.room.fetch_sub(bytes.len() as i64, Ordering::Relaxed);
         self.unsynced += bytes.len() as u64;
         self.folder.check_open().and_then(|()| self.file.write_all(bytes)).map_err(|error| failed(&self.folder.path, &error))
@@ -361,12 +365,12 @@ mod tests {
     #[test]
     fn only_finished_files_are_there_after_a_crash() {
         let folder = tempfile::tempdir().unwrap();
-        let files = RecordFiles::open(folder.path()).unwrap();
+        let files = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
         let id = write(&files, b"finished").id();
         let mut unfinished = FileWriter::new(&files).unwrap();
         unfinished.append(b"unfinished").unwrap();
         files.close();
-        let reopened = RecordFiles::open(folder.path()).unwrap();
+        let reopened = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
         assert!(matches!(unfinished.finish(None), Err(FileError::Failed(_))), "the former process changes nothing");
         assert_eq!(data_folder::file_names(&folder.path().join(FOLDER)).unwrap(), [format!("{id}-8")]);
         assert_eq!(reopened.get(&id).unwrap().read(2, 3).unwrap(), "nis");
@@ -375,7 +379,7 @@ mod tests {
     #[test]
     fn a_changed_cut_or_missing_file_is_damaged_until_a_copy_replaces_it() {
         let folder = tempfile::tempdir().unwrap();
-        let files = RecordFiles::open(folder.path()).unwrap();
+        let files = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
         let damages: [fn(&Path) -> io::Result<()>; 3] =
             [|path| fs::write(path, "contenT"), |path| fs::write(path, "con"), |path| fs::remove_file(path)];
         let file = write(&files, b"content");
@@ -393,7 +397,7 @@ mod tests {
     #[test]
     fn only_intact_blocks_stay_in_memory_and_a_verification_reads_the_disk() {
         let folder = tempfile::tempdir().unwrap();
-        let files = RecordFiles::open(folder.path()).unwrap();
+        let files = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
         let file = write(&files, b"content");
         let read_after_writing = |content| {
             fs::write(files.0.path_of(file.id()), content).unwrap();
@@ -407,12 +411,24 @@ mod tests {
     #[test]
     fn a_file_that_was_created_again_is_not_deleted() {
         let folder = tempfile::tempdir().unwrap();
-        let files = RecordFiles::open(folder.path()).unwrap();
+        let files = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
         let id = write(&files, b"content").id();
         files.remove(id);
         assert!(files.0.path_of(id).exists());
         lock(&files.0.files).clear();
         files.remove(id);
         assert!(!files.0.path_of(id).exists());
+    }
+
+    #[test]
+    fn a_file_ends_with_the_budget_and_gives_its_room_back() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = RecordFiles::open(folder.path(), DiskBudget::default()).unwrap();
+        let mut file = files.create().unwrap();
+        file.append(b"first").unwrap();
+        files.0.budget.simulate(1 << 30, 0);
+        assert!(matches!(file.append(b"second"), Err(FileError::Failed(_))));
+        drop(file);
+        assert!(data_folder::file_names(&files.0.path).unwrap().is_empty());
     }
 }

@@ -95,7 +95,7 @@ fn an_interrupted_init_can_be_repeated() {
 }
 
 #[test]
-fn a_voter_with_a_full_disk_stops_and_recovers_when_there_is_space() {
+fn a_voter_with_a_full_disk_stops_and_starts_again_with_its_reserve() {
     // The disk is so small that the Raft log does not preallocate space.
     let mut cluster = Cluster::with_prepared_hosts(3, Family::V4, |host| mount_disk(host, "1m"));
     let before = cluster.member_ids();
@@ -114,10 +114,10 @@ fn a_voter_with_a_full_disk_stops_and_recovers_when_there_is_space() {
         },
     );
     assert_eq!(status, 1, "{}", host.log());
-    assert_eq!(host.spawn_daemon(&[]).wait(), Some(1), "the disk is still full: {}", host.log());
     cluster.commit(leader, "without the voter");
+    let daemon = host.start_daemon();
     free_disk(host);
-    cluster.daemons[full] = Some(host.start_daemon());
+    cluster.daemons[full] = Some(daemon);
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before);
 }
@@ -166,6 +166,21 @@ fn a_stream_that_fills_a_small_disk_stops_only_itself() {
     host.hivemind(&["stream", "delete", "log", "--yes"]).success();
     create_log(host);
     append_large(host).success();
+}
+
+#[test]
+fn a_queue_that_fills_a_small_disk_leaves_room_for_keys_and_for_a_start() {
+    let mut cluster = Cluster::with_prepared_hosts(1, Family::V4, |host| mount_disk(host, "16m"));
+    let host = &cluster.hosts[0];
+    create_log(host);
+    leave_free(host, 4);
+    let queue = || host.hivemind_with_input(&["stream", "append", "--queue", "missing", "a"], "x".repeat(200_000));
+    let refused = (0..40).map(|_| queue()).find(|output| output.status != 0).expect("the disk fills");
+    assert!(refused.status == 1 && refused.stderr.contains("almost full"), "{refused:?}");
+
+    cluster.daemons[0].take().unwrap().kill();
+    let _daemon = host.start_daemon();
+    until(|| format!("a key is written; {}", host.log()), || (host.hivemind(&["kv", "put", "a", "1"]).status == 0).then_some(()));
 }
 
 #[test]

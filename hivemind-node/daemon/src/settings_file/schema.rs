@@ -98,7 +98,7 @@ fn node_settings() -> Vec<Setting> {
         Setting::new(
             "min_free_space",
             1024,
-            "Free disk space that regions leave to the rest of the node, but at most 5 % of the disk: a size such as \"2G\", or a number of MiB. Below it, the regions that this node leads accept only deletions.",
+            "Free disk space that regions leave to the rest of the node, but at most 5 % of the disk: a size such as \"2G\", or a number of MiB. Below it, a voter with more room leads the regions of this node. Without one, they accept only deletions.",
         ),
         Setting::new(
             "max_queue_size",

@@ -42,6 +42,7 @@ use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_storage::Storage;
+use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
 use log_checker::LogChecker;
 use log_reopener::LogReopener;
@@ -167,6 +168,10 @@ impl Driver {
 
     pub(crate) fn measurements(&self) -> Arc<Measurements> {
         Arc::clone(&self.measurements)
+    }
+
+    pub(crate) fn disk_budget(&self) -> DiskBudget {
+        hivemind_storage::internal::disk_budget(&self.storage)
     }
 
     /// Spawns the driver's task.

@@ -36,6 +36,7 @@ use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_core::wire::timing::Timing;
 use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
+use hivemind_storage::internal::DiskBudget;
 use hivemind_supervisor::{Supervisor, TaskOwner};
 use hivemind_transport::Transport;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -73,6 +74,7 @@ pub struct NodeHandle {
     pub(crate) clock: Clock,
     /// It is set before the start of the node returns.
     pub(crate) is_ephemeral: Arc<std::sync::atomic::AtomicBool>,
+    pub(crate) disk_budget: DiskBudget,
     pub(crate) measurements: Arc<Measurements>,
     pub(crate) problems: ProblemBoard,
     /// The seeds, for messages.

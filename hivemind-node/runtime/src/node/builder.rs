@@ -30,14 +30,15 @@ use tokio::runtime::Handle;
 
 use super::Node;
 use super::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_aboard};
+use super::disk_monitor::DiskMonitor;
 use super::error::NodeStartError;
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity, site_of_token,
 };
 use super::service_registration::{OfferedServices, Publisher, mark_as_ephemeral, moved_host_section};
 use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_own_services_report,
-    spawn_port_prober, spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node, spawn_own_services_report, spawn_port_prober,
+    spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
 };
 use crate::commands::Commands;
 use crate::driver::{Driver, DriverError};
@@ -450,7 +451,7 @@ impl NodeBuilder {
                 return Err(error);
             }
         };
-        let min_free_bytes = self.settings.regions.min_free_bytes;
+        hivemind_storage::internal::disk_budget(&storage).set_min_free_bytes(self.settings.regions.min_free_bytes);
         let reads_services = specs.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()));
         let startup = Startup {
             name: name.clone(),
@@ -535,7 +536,8 @@ impl NodeBuilder {
         spawn_copy_monitor(&node, &advertised);
         spawn_transfer_monitor(&node);
         if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
-            spawn_disk_monitor(&node, folder.clone(), min_free_bytes, (cache_failure, record_files));
+            let monitor = DiskMonitor { node: node.handle.clone(), folder: folder.clone(), cache_failure, record_files };
+            node.tasks.supervise(&node.handle, "watches the disk", monitor, |monitor| Box::pin(monitor.run()));
             // Not supervised: it runs once. If it fails, the original stays until the next start.
             node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
         }

@@ -5,6 +5,7 @@ mod advertised_address;
 mod backup;
 mod builder;
 mod ca_rotation;
+mod disk_monitor;
 mod error;
 mod identity_setup;
 mod local_sessions;

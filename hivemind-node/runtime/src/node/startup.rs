@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, SectionKind};
@@ -11,11 +11,9 @@ use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
-use hivemind_core::storage::{DISK_RESERVE, Files as _};
 use hivemind_pki::NodeIdentity;
 use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::ChangeRequest;
-use hivemind_storage::{RecordFiles, damaged_files_problem};
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, Transport};
 use tokio::runtime::Handle;
@@ -38,7 +36,6 @@ use crate::handle::recent_commit::RecentCommit;
 use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
-use crate::measurements::DiskSpace;
 use crate::port_trials::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
@@ -46,8 +43,6 @@ use crate::registry;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::Seed;
 
-/// The time between two looks at the free disk space.
-const DISK_SPACE_INTERVAL: Duration = Duration::from_secs(5);
 /// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
@@ -209,6 +204,7 @@ pub(super) fn spawn_node(
         transport: transport.clone(),
         clock: driver.clock(),
         is_ephemeral: Arc::default(),
+        disk_budget: driver.disk_budget(),
         measurements: driver.measurements(),
         problems,
         seeds,
@@ -295,54 +291,6 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
             }
         }
     }));
-}
-
-/// Spawns the task that reports when the disk with the data folder is almost full. The state machine then protects the rest of the space.
-/// It also reports a failure of the cache, and damaged files.
-pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, storage: (Arc<OnceLock<String>>, RecordFiles)) {
-    let state = (node.handle.clone(), folder, min_free_bytes, storage);
-    node.tasks.supervise(&node.handle, "watches the disk", state, |(handle, folder, min_free_bytes, (cache_failure, record_files))| Box::pin(async move {
-        loop {
-            let describe = |error| {
-                let folder = folder.display();
-                format!("cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon")
-            };
-            handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
-            handle.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(folder.as_path()));
-            if !record_files.all().is_empty() {
-                log_transfers(handle).await;
-            }
-            // An unreadable folder is found by the next write.
-            if let Ok(disk) = rustix::fs::statvfs(&*folder) {
-                let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));
-                handle.measurements.set_disk(DiskSpace { free_bytes: free, size_bytes: size });
-                let limit = (*min_free_bytes).min(size / 20);
-                let room = free as i64 - (limit + DISK_RESERVE) as i64;
-                // Without a minimum, small streams may use all of the disk.
-                record_files.set_room(if *min_free_bytes == 0 { room.max(0) } else { room });
-                let problem = (free < limit).then(|| {
-                    let folder = folder.display();
-                    let state = if limit >> 20 == 0 { "is full".to_owned() } else { format!("has less than {} MiB free", limit >> 20) };
-                    format!("the disk with {folder} {state}; free some space before the node must stop")
-                });
-                handle.set_problem(ProblemKind::DiskFull, problem);
-            }
-            tokio::select! {
-                () = sleep(DISK_SPACE_INTERVAL) => {}
-                _ = handle.stopped() => return,
-            }
-        }
-    }));
-}
-
-/// Logs the progress of each region that this node copies from its leader.
-async fn log_transfers(node: &NodeHandle) {
-    let transfers = node.query(|machine| {
-        machine.groups().filter_map(|status| Some((machine.region_transfer(status.group)?, status.name))).collect::<Vec<_>>()
-    });
-    for ((arrived, all), name) in transfers.await.unwrap_or_default() {
-        tracing::info!("copying the region {name} from its leader: {} of {} MiB", arrived >> 20, all >> 20);
-    }
 }
 
 /// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::BASE64;
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::wire::codec;
+use hivemind_storage::internal::DiskBudget;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -26,20 +27,21 @@ const MAX_ITEM_BYTES: usize = 1 << 20;
 pub(crate) struct CheckedOutbox<T> {
     folder: PathBuf,
     outbox: Outbox,
+    budget: DiskBudget,
     items: PhantomData<T>,
 }
 
 impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
-    pub(crate) fn open(folder: PathBuf) -> io::Result<Self> {
+    pub(crate) fn open(folder: PathBuf, budget: &DiskBudget) -> io::Result<Self> {
         let start = read_mark(&folder.join(START))?;
         let end = read_mark(&folder.join(END))?.unwrap_or_default();
-        Ok(CheckedOutbox { outbox: open_repaired(&folder, start, end)?, folder, items: PhantomData })
+        Ok(CheckedOutbox { outbox: open_repaired(&folder, start, end)?.within(budget), folder, budget: budget.clone(), items: PhantomData })
     }
 
     /// Checks all files again.
     pub(crate) fn verify(&mut self) -> io::Result<()> {
         let indexes = self.outbox.indexes();
-        self.outbox = open_repaired(&self.folder, Some(indexes.start), indexes.end)?;
+        self.outbox = open_repaired(&self.folder, Some(indexes.start), indexes.end)?.within(&self.budget);
         Ok(())
     }
 
@@ -52,14 +54,15 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
         self.outbox.bytes()
     }
 
-    pub(crate) fn add(&mut self, items: &[T]) -> io::Result<()> {
-        self.add_within(items, u64::MAX).map(drop)
+    /// The bytes that an item takes in a file.
+    pub(crate) fn size_of(item: &T) -> u64 {
+        (format_line(0, "").len() + BASE64.encode_len(codec::encode(item).len())) as u64
     }
 
-    /// Adds all items. Returns `false`, and adds none, if they need more than `room` bytes.
-    pub(crate) fn add_within(&mut self, items: &[T], room: u64) -> io::Result<bool> {
+    /// Adds all items, or none. The caller asks the budget, because only it knows whether they are new or move.
+    pub(crate) fn add(&mut self, items: &[T]) -> io::Result<()> {
         if items.is_empty() {
-            return Ok(true);
+            return Ok(());
         }
         if self.outbox.is_deleted() {
             self.verify()?;
@@ -67,13 +70,10 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
         let indexes = self.outbox.indexes().end..;
         let lines: String =
             items.iter().zip(indexes).map(|(item, index)| format_line(index, &BASE64.encode(&codec::encode(item)))).collect();
-        if lines.len() as u64 > room {
-            return Ok(false);
-        }
         self.outbox.append(&lines, true)?;
         // The items are durable, and a mark that is behind does no harm.
         let _ = write_mark(&self.folder.join(END), self.outbox.indexes().end);
-        Ok(true)
+        Ok(())
     }
 
     /// Up to `limit` of the oldest items, as far as they fit in a batch.
@@ -158,7 +158,7 @@ mod tests {
         let length = 4 * format_line(0, "AA==").len();
         for (at, is_cut) in (0..length).flat_map(|at| [(at, false), (at, true)]) {
             let folder = tempfile::tempdir().unwrap();
-            let open = || CheckedOutbox::<u8>::open(folder.path().to_owned()).unwrap();
+            let open = || CheckedOutbox::<u8>::open(folder.path().to_owned(), &DiskBudget::default()).unwrap();
             let mut outbox = open();
             outbox.add(&[0, 1, 2, 3]).unwrap();
             outbox.remove(1).unwrap();

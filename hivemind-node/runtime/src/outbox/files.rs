@@ -8,10 +8,11 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
+use hivemind_storage::internal::{DiskBudget, DiskUse};
 
 /// The size at which [`Outbox::add`] refuses events.
 const MAX_BYTES: u64 = 256 << 20;
-/// A file gets no more events when it has reached this size.
+/// A file gets no more events when it has reached this size, or a smaller one on a small disk.
 const FILE_BYTES: u64 = 8 << 20;
 /// The maximum size of a batch. A single event can be larger.
 const BATCH_BYTES: usize = 512 << 10;
@@ -19,7 +20,7 @@ const BATCH_BYTES: usize = 512 << 10;
 const BATCH_EVENTS: usize = 1_000;
 const ENDING: &str = ".jsonl";
 /// The file with the index of the oldest event.
-pub(super) const POSITION: &str = "position";
+const POSITION: &str = "position";
 /// The file with the number of the event with the index 0.
 const NUMBERING: &str = "numbering";
 
@@ -40,6 +41,8 @@ pub struct Outbox {
     /// Events before this index may have been sent. After a start, these are all.
     sent: u64,
     max_bytes: u64,
+    file_bytes: u64,
+    budget: DiskBudget,
     /// There was no room for an event. Then new ones are refused until there is enough room again.
     is_full: bool,
 }
@@ -78,10 +81,19 @@ impl Outbox {
             end,
             sent: end,
             max_bytes: MAX_BYTES,
+            file_bytes: FILE_BYTES,
+            budget: DiskBudget::default(),
             is_full: false,
         };
         outbox.skip_to(position)?;
         Ok(outbox)
+    }
+
+    /// Keeps the outbox within the budget of its disk.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn within(self, budget: &DiskBudget) -> Self {
+        Outbox { file_bytes: FILE_BYTES.min(budget.segment_bytes()), budget: budget.clone(), ..self }
     }
 
     /// Adds an event: one line of JSON. Returns `false` if there is no room.
@@ -92,13 +104,14 @@ impl Outbox {
         if self.is_full {
             return Ok(false);
         }
+        self.budget.check_growth(DiskUse::Syslog, self.bytes(), size)?;
         self.append(&format!("{event}\n"), false).map(|()| true)
     }
 
     /// Adds whole lines, without a limit of size. After an error, it has none of them.
     pub(super) fn append(&mut self, lines: &str, must_sync: bool) -> io::Result<()> {
         let (_, &length) = self.files.last_key_value().expect("there is a file");
-        if length >= FILE_BYTES {
+        if length >= self.file_bytes {
             self.begin_file()?;
         }
         let mut length = self.files.last_entry().expect("there is a file");
@@ -202,7 +215,7 @@ impl Outbox {
         self.start.1 += events.iter().map(|event| event.len() as u64 + 1).sum::<u64>();
         self.delete_sent_files()?;
         // If this is lost, the stream shows what was written.
-        fs::write(self.folder.join(POSITION), self.start.0.to_string())
+        write_position(&self.folder, self.start.0)
     }
 
     /// The stream has all events before this index. Removes them, but none that was not sent.
@@ -272,6 +285,17 @@ pub(super) fn path_of(folder: &Path, first: u64) -> PathBuf {
 
 fn open_file(folder: &Path, first: u64) -> io::Result<File> {
     OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(path_of(folder, first))
+}
+
+/// Overwrites the position in its place, so that a full disk can still be emptied.
+pub(super) fn write_position(folder: &Path, index: u64) -> io::Result<()> {
+    let text = index.to_string();
+    let mut file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(folder.join(POSITION))?;
+    // The end of a longer number must never follow this one.
+    if file.metadata()?.len() > text.len() as u64 {
+        file.set_len(0)?;
+    }
+    file.write_all(text.as_bytes())
 }
 
 fn count_lines(text: &[u8]) -> u64 {
@@ -348,5 +372,18 @@ mod tests {
         assert_eq!((found, files()), (added, 1));
         assert!(outbox.add(&event).unwrap());
         assert_eq!(Outbox::open(folder.path()).unwrap().batch().unwrap().first, added);
+    }
+
+    #[test]
+    fn an_outbox_stops_at_its_budget_and_continues_when_it_is_emptied() {
+        let folder = tempfile::tempdir().unwrap();
+        let budget = DiskBudget::default();
+        budget.simulate(2_560_000, 100_000);
+        let mut outbox = Outbox::open(folder.path()).unwrap().within(&budget);
+        let event = "x".repeat(999);
+        assert_eq!((0..100).take_while(|_| outbox.add(&event).is_ok()).count(), 10);
+        let batch = outbox.batch().unwrap();
+        outbox.remove(&batch.events).unwrap();
+        assert!(outbox.add(&event).unwrap());
     }
 }

@@ -4,12 +4,12 @@
 //! others keep their indexes, and the reader learns of each loss.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
 
-use super::files::{POSITION, list_files, path_of};
+use super::files::{list_files, path_of, write_position};
 
 /// If a file seems to lack more lines, the next file does not belong to the outbox.
 const MAX_LINES: u64 = 1 << 24;
@@ -37,7 +37,7 @@ pub(super) fn repair(folder: &Path, start: Option<u64>, end: u64) -> io::Result<
     for (number, first) in firsts.iter().enumerate() {
         repair_file(folder, *first, firsts.get(number + 1).copied(), end.max(start))?;
     }
-    fs::write(folder.join(POSITION), start.to_string())
+    write_position(folder, start)
 }
 
 /// `next` is the first index of the next file. The last file reaches at least to `known_end`.

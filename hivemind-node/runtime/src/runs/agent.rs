@@ -60,7 +60,8 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, 
     let (reply_sender, replies) = mpsc::channel(QUEUE);
     let (host, current) = (name.clone(), commands.clone());
     let settings = Box::new(move || Ok((host.clone(), current.borrow().clone())));
-    let local = ExecutorTask::new(folder.as_ref().map(|folder| folder.join("commands")), settings, reply_sender.clone());
+    let local =
+        ExecutorTask::new(folder.as_ref().map(|folder| folder.join("commands")), node.disk_budget.clone(), settings, reply_sender.clone());
     let (methods_sender, methods) = watch::channel(None);
     let socket = || commands.borrow().service.clone().unwrap_or_default();
     let (to_rollouts, rollout_requests) = mpsc::channel(QUEUE);

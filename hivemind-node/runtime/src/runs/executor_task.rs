@@ -14,6 +14,7 @@ use hivemind_core::settings::Settings;
 use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
 use hivemind_core::wire::run_order::{Order, OutputChunk};
 use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_storage::internal::DiskBudget;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
@@ -51,6 +52,7 @@ struct RunningCommand {
 pub(super) struct ExecutorTask {
     /// The folder with the journal and the output. `None`: the node keeps nothing on disk.
     folder: Option<PathBuf>,
+    budget: DiskBudget,
     settings: SettingsSource,
     replies: mpsc::Sender<FromExecutor>,
     /// The executor and its host, once the journal was read.
@@ -63,9 +65,10 @@ pub(super) struct ExecutorTask {
 }
 
 impl ExecutorTask {
-    pub(super) fn new(folder: Option<PathBuf>, settings: SettingsSource, replies: mpsc::Sender<FromExecutor>) -> Self {
+    pub(super) fn new(folder: Option<PathBuf>, budget: DiskBudget, settings: SettingsSource, replies: mpsc::Sender<FromExecutor>) -> Self {
         ExecutorTask {
             folder,
+            budget,
             settings,
             replies,
             executor: None,
@@ -150,7 +153,7 @@ impl ExecutorTask {
     }
 
     fn store(&self) -> Option<OutputStore> {
-        self.folder.as_ref().map(|folder| OutputStore(folder.join(OUTPUT_FOLDER)))
+        self.folder.as_ref().map(|folder| OutputStore::new(folder.join(OUTPUT_FOLDER), self.budget.clone()))
     }
 
     fn handle_job(&mut self, job: Job) {
@@ -224,7 +227,7 @@ fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Res
     };
     let written = write().or_else(|error| match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            OutputStore(folder.join(OUTPUT_FOLDER)).clear(running);
+            OutputStore::new(folder.join(OUTPUT_FOLDER), DiskBudget::default()).clear(running);
             write()
         }
         _ => Err(error),

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::{MAX_EXCERPT_BYTES, OutputSummary};
 use hivemind_core::wire::run_order::{MAX_CHUNK_BYTES, OutputChunk};
+use hivemind_storage::internal::{DiskBudget, DiskUse};
 use tokio::sync::mpsc;
 
 /// The maximum number of files of commands that have ended.
@@ -18,7 +19,10 @@ const MAX_BYTES: u64 = 256 << 20;
 
 /// A folder with output. All functions block.
 #[derive(Clone, Debug)]
-pub(super) struct OutputStore(pub(super) PathBuf);
+pub(super) struct OutputStore {
+    folder: PathBuf,
+    budget: DiskBudget,
+}
 
 /// What a command has printed.
 pub(super) struct Printed {
@@ -30,19 +34,26 @@ pub(super) struct Printed {
 }
 
 impl OutputStore {
+    pub(super) fn new(folder: PathBuf, budget: DiskBudget) -> Self {
+        OutputStore { folder, budget }
+    }
+
     fn path(&self, nonce: u128) -> PathBuf {
-        self.0.join(format!("{nonce:032x}"))
+        self.folder.join(format!("{nonce:032x}"))
     }
 
     /// Writes the output of a command until the channel is closed, or has brought more than `limit` bytes. A full disk does not stop it.
     pub(super) fn write(&self, nonce: u128, mut pieces: mpsc::Receiver<Vec<u8>>, limit: u64) -> Printed {
         let create = || OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(self.path(nonce));
-        let mut file = fs::create_dir_all(&self.0).and_then(|()| create());
+        let mut file = fs::create_dir_all(&self.folder).and_then(|()| create());
         let (mut hasher, mut bytes, mut excerpt, mut is_cut) = (Hasher::default(), 0, Vec::new(), false);
         while !is_cut && let Some(mut piece) = pieces.blocking_recv() {
             is_cut = piece.len() as u64 > limit - bytes;
             piece.truncate((limit - bytes) as usize);
-            file = file.and_then(|mut file| file.write_all(&piece).map(|()| file));
+            file = file.and_then(|mut file| {
+                self.budget.check_growth(DiskUse::RunOutput, bytes, piece.len() as u64)?;
+                file.write_all(&piece).map(|()| file)
+            });
             hasher.update(&piece);
             bytes += piece.len() as u64;
             excerpt.extend_from_slice(&piece[piece.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
@@ -61,17 +72,20 @@ impl OutputStore {
 
     /// Removes the oldest files above the limits, except those of the `running` commands.
     pub(super) fn make_room(&self, running: &[u128]) {
-        self.keep_newest(MAX_FILES, running);
+        // Each command gets an allowance, and these must not add up.
+        let allowance = self.budget.allowance();
+        let has_room = self.budget.check(DiskUse::RunOutput, allowance).is_ok();
+        self.keep_newest(MAX_FILES, if has_room { MAX_BYTES } else { allowance }, running);
     }
 
     /// Removes all files, except those of the `running` commands.
     pub(super) fn clear(&self, running: &[u128]) {
-        self.keep_newest(0, running);
+        self.keep_newest(0, 0, running);
     }
 
-    fn keep_newest(&self, max_files: usize, running: &[u128]) {
+    fn keep_newest(&self, max_files: usize, max_bytes: u64, running: &[u128]) {
         let running: BTreeSet<PathBuf> = running.iter().map(|nonce| self.path(*nonce)).collect();
-        let files = fs::read_dir(&self.0).into_iter().flatten().flatten().filter(|file| !running.contains(&file.path()));
+        let files = fs::read_dir(&self.folder).into_iter().flatten().flatten().filter(|file| !running.contains(&file.path()));
         let describe = |file: fs::DirEntry| file.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len(), file.path()));
         let mut files: Vec<_> = files.filter_map(describe).collect();
         files.sort_unstable();
@@ -79,7 +93,7 @@ impl OutputStore {
         for (count, (_, bytes, path)) in files.into_iter().rev().enumerate() {
             total += bytes;
             // The sender may still read the newest one, however large it is.
-            if count >= max_files || (count > 0 && total > MAX_BYTES) {
+            if count >= max_files || (count > 0 && total > max_bytes) {
                 // The next command tries again.
                 let _ = fs::remove_file(path);
             }
@@ -101,13 +115,13 @@ mod tests {
     #[test]
     fn output_ends_at_its_limit_and_is_summarized_although_the_disk_fails() {
         let folder = tempfile::tempdir().unwrap();
-        let store = OutputStore(folder.path().join("output"));
+        let store = OutputStore::new(folder.path().join("output"), DiskBudget::default());
         let printed = write(&store, 1, &[&[b'a'; 300], b"bcd"], 302);
         assert!(printed.is_cut && printed.error.is_none());
         assert!(printed.summary.excerpt.len() == MAX_EXCERPT_BYTES && printed.summary.excerpt.ends_with(b"abc"));
         assert_eq!(store.read(1, 299).unwrap(), OutputChunk { bytes: "abc".into(), total: 302 });
         assert_eq!(store.read(1, u64::MAX).unwrap().bytes, "");
-        let failed = write(&OutputStore("/dev/null/output".into()), 1, &[&[b'a'; 300], b"bc"], 302);
+        let failed = write(&OutputStore::new("/dev/null/output".into(), DiskBudget::default()), 1, &[&[b'a'; 300], b"bc"], 302);
         assert!(failed.error.is_some() && !failed.is_cut);
         assert_eq!(failed.summary, printed.summary);
     }
@@ -115,12 +129,26 @@ mod tests {
     #[test]
     fn old_output_is_removed_but_not_that_of_a_running_command() {
         let folder = tempfile::tempdir().unwrap();
-        let store = OutputStore(folder.path().into());
+        let store = OutputStore::new(folder.path().into(), DiskBudget::default());
         (0..MAX_FILES as u128 + 10).for_each(|nonce| drop(write(&store, nonce, &[], 1)));
         store.make_room(&[0]);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), MAX_FILES + 1);
         assert!(store.read(0, 0).is_ok() && store.read(1, 0).is_err());
         store.clear(&[0]);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_disk_with_little_room_keeps_the_beginning_of_the_newest_output() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = OutputStore::new(folder.path().into(), DiskBudget::default());
+        store.budget.simulate(1 << 20, 100_000);
+        for nonce in [1, 2] {
+            let printed = write(&store, nonce, &[&[0; 3_000], &[0; 3_000]], u64::MAX);
+            assert_eq!(printed.error.unwrap().kind(), io::ErrorKind::StorageFull);
+        }
+        store.make_room(&[]);
+        assert!(store.read(1, 0).is_err());
+        assert_eq!(store.read(2, 0).unwrap().total, 3_000);
     }
 }

@@ -79,8 +79,9 @@ pub async fn serve(
 
     let ((requests, received), (replies, mut to_send)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (idle_sender, mut is_idle) = tokio::sync::watch::channel(true);
+    let budget = hivemind_storage::internal::DiskBudget::of(&folder);
     // Not supervised: if it fails, the service ends. The daemon reports that, and systemd starts the service again.
-    let mut executor = tokio::spawn(ExecutorTask::new(Some(folder), settings, replies).run(received, idle_sender));
+    let mut executor = tokio::spawn(ExecutorTask::new(Some(folder), budget, settings, replies).run(received, idle_sender));
     let mut daemon = Some(listener.accept().await?.0);
     loop {
         let connected = async {

@@ -9,6 +9,7 @@ use hivemind_core::problem::{MemberProblem, ProblemKind};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
+use hivemind_runtime::internal::disk_budget;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -137,7 +138,8 @@ async fn save(node: &NodeHandle, journal: &Arc<Journal>) {
     loop {
         let journal = Arc::clone(journal);
         let now = node.wall_time();
-        let Ok(result) = spawn_blocking(move || journal.save(now)).await else { return };
+        let budget = disk_budget(node);
+        let Ok(result) = spawn_blocking(move || journal.save(now, &budget)).await else { return };
         if std::mem::replace(&mut problem, result.err()) != problem {
             node.set_problems_of("timeline", ProblemKind::Storage, problem.clone());
         }

@@ -25,6 +25,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_runtime::NodeHandle;
+use hivemind_runtime::internal::disk_budget;
 use hivemind_runtime::outbox::{FOLDER, QUEUE_FOLDER};
 use hivemind_supervisor::{TaskOwner as _, TaskRun, TaskTracker};
 use tokio::sync::watch;
@@ -79,7 +80,7 @@ impl Syslog {
         let former = former.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| name != QUEUE_FOLDER);
         let domains: BTreeSet<String> = settings.listen.iter().map(|source| source.domain.clone()).chain(former).collect();
         for domain in domains {
-            let outbox = Arc::new(SharedOutbox::new(folder.join(&domain)));
+            let outbox = Arc::new(SharedOutbox::new(folder.join(&domain), disk_budget(node)));
             let sender = Sender::new(node, &domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(counters));
             syslog.supervise(node, &format!("writes the syslog messages of the domain {domain}"), sender, |sender| Box::pin(sender.run()));
             if let Some(source) = settings.listen.iter().find(|source| source.domain == domain) {

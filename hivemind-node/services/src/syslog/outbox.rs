@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
+use hivemind_runtime::internal::DiskBudget;
 pub(super) use hivemind_runtime::outbox::{Batch, Outbox};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
@@ -12,13 +13,14 @@ use tokio::task::spawn_blocking;
 #[derive(Debug)]
 pub(super) struct SharedOutbox {
     folder: PathBuf,
+    budget: DiskBudget,
     outbox: Mutex<Option<Outbox>>,
     added: Notify,
 }
 
 impl SharedOutbox {
-    pub(super) fn new(folder: PathBuf) -> Self {
-        SharedOutbox { folder, outbox: Mutex::new(None), added: Notify::new() }
+    pub(super) fn new(folder: PathBuf, budget: DiskBudget) -> Self {
+        SharedOutbox { folder, budget, outbox: Mutex::new(None), added: Notify::new() }
     }
 
     /// Uses the outbox on this thread, which may wait for the disk.
@@ -26,7 +28,7 @@ impl SharedOutbox {
         let mut outbox = self.outbox.lock().unwrap_or_else(PoisonError::into_inner);
         let mut opened = match outbox.take() {
             Some(opened) if !opened.is_deleted() => opened,
-            Some(_) | None => Outbox::open(&self.folder)?,
+            Some(_) | None => Outbox::open(&self.folder)?.within(&self.budget),
         };
         // After a panic, the next use opens the files again.
         let result = action(&mut opened);

@@ -4,6 +4,7 @@ mod entry;
 mod length_reports;
 mod region_queue;
 mod sender;
+mod shares;
 mod store;
 
 use std::collections::BTreeMap;
@@ -33,7 +34,7 @@ use self::entry::{Caller, Entry, SealedCredential, SetAside};
 use self::length_reports::{Reports, report_lengths};
 use self::region_queue::{Lengths, RegionQueue, total};
 use self::sender::Sender;
-use self::store::{Fate, NewEvents};
+use self::store::{Fate, NewEvents, Shortage};
 use super::NodeHandle;
 use super::group_calls::group_of;
 use crate::outbox::{FOLDER, QUEUE_FOLDER};
@@ -148,11 +149,12 @@ impl<'a> EventQueue<'a> {
     }
 
     fn queue_for(self, region: &Arc<str>, storage: &Storage) -> Arc<RegionQueue> {
-        let NodeHandle { queues, problems, .. } = self.node;
+        let NodeHandle { queues, problems, disk_budget, .. } = self.node;
         let mut regions = queues.regions();
         Arc::clone(regions.entry(Arc::clone(region)).or_insert_with(|| {
+            let folder = storage.folder.join(&**region);
             let queue =
-                Arc::new(RegionQueue::new(Arc::clone(region), storage.folder.join(&**region), queues.lengths.clone(), problems.clone()));
+                Arc::new(RegionQueue::new(Arc::clone(region), folder, disk_budget.clone(), queues.lengths.clone(), problems.clone()));
             let job = format!("writes the queued events of the region {region}");
             queues.tasks.supervise(self.node, &job, Sender::new(self.node, Arc::clone(&queue)), |sender| Box::pin(sender.run()));
             queue
@@ -185,8 +187,11 @@ impl<'a> EventQueue<'a> {
         });
         let new = NewEvents { stream: stream.clone(), caller, digest, events };
         let limit = storage.max_bytes;
-        let has_room = self.queue_for(client.region(), storage).run(move |store| store.add(new, limit)).await?;
-        if has_room { Ok(()) } else { Err(ClientError::QueueFull { limit }) }
+        let added = self.queue_for(client.region(), storage).run(move |store| store.add(new, limit)).await?;
+        added.map_err(|shortage| match shortage {
+            Shortage::Limit => ClientError::QueueFull { limit },
+            Shortage::Disk => unusable("its disk is almost full; free some space, or restore the link to the region"),
+        })
     }
 
     /// Refuses what the region would refuse, as far as this node knows.

@@ -8,10 +8,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use hivemind_client::ClientError;
 use hivemind_client::later::QueueLength;
 use hivemind_core::problem::ProblemKind;
+use hivemind_storage::internal::DiskBudget;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 
-use super::store::Store;
+use super::store::{Shortage, Store};
 use crate::problem_board::ProblemBoard;
 
 /// The length of the queue for each region.
@@ -25,6 +26,7 @@ pub(super) fn total(lengths: &Lengths) -> QueueLength {
 pub(super) struct RegionQueue {
     pub(super) region: Arc<str>,
     folder: PathBuf,
+    budget: DiskBudget,
     state: Mutex<State>,
     lengths: watch::Sender<Lengths>,
     problems: ProblemBoard,
@@ -38,8 +40,14 @@ struct State {
 }
 
 impl RegionQueue {
-    pub(super) fn new(region: Arc<str>, folder: PathBuf, lengths: watch::Sender<Lengths>, problems: ProblemBoard) -> Self {
-        RegionQueue { region, folder, state: Mutex::default(), lengths, problems }
+    pub(super) fn new(
+        region: Arc<str>,
+        folder: PathBuf,
+        budget: DiskBudget,
+        lengths: watch::Sender<Lengths>,
+        problems: ProblemBoard,
+    ) -> Self {
+        RegionQueue { region, folder, budget, state: Mutex::default(), lengths, problems }
     }
 
     /// Uses the store on another thread.
@@ -57,7 +65,7 @@ impl RegionQueue {
         if state.is_closed {
             return Err(io::Error::other("the node has stopped"));
         }
-        let mut store = state.store.take().map_or_else(|| Store::open(&self.folder), Ok)?;
+        let mut store = state.store.take().map_or_else(|| Store::open(&self.folder, &self.budget), Ok)?;
         let result = action(&mut store);
         self.show(&store);
         state.store = Some(store);
@@ -87,10 +95,13 @@ impl RegionQueue {
                  `hivemind queue show` says why; remove the cause and run `hivemind queue retry`, or run `hivemind queue drop`"
             ));
         }
-        if store.is_full {
+        if let Some(shortage) = store.shortage {
+            let advice = match shortage {
+                Shortage::Limit => "raise `max_queue_size` and restart the daemon".to_owned(),
+                Shortage::Disk => format!("free some space on the disk with {}", self.folder.display()),
+            };
             problems.push(format!(
-                "the queue for the region {region} is full, and refuses events; restore the link to the region, or raise `max_queue_size` \
-                 and restart the daemon"
+                "the queue for the region {region} is full, and refuses events; restore the link to the region, or {advice}"
             ));
         }
         self.problems.set(ProblemKind::Region, &format!("queue {region}"), problems);

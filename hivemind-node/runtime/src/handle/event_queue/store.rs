@@ -9,10 +9,12 @@ use std::path::Path;
 
 use hivemind_client::later::{QueueLength, QueuedEvent};
 use hivemind_core::regions::StreamName;
+use hivemind_storage::internal::{DiskBudget, DiskUse};
 use hivemind_types::bounded_map::BoundedMap;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::entry::{Caller, Entry, RequestProgress, SetAside};
+use super::shares::Shares;
 use crate::outbox::CheckedOutbox;
 
 /// The number of requests whose idempotency keys are remembered.
@@ -38,6 +40,13 @@ pub(super) enum Fate {
     Dropped,
 }
 
+/// Why new events are refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Shortage {
+    Limit,
+    Disk,
+}
+
 /// All methods block.
 #[derive(Debug)]
 pub(super) struct Store {
@@ -50,23 +59,28 @@ pub(super) struct Store {
     next_id: u128,
     /// Whether a move of events may have been interrupted.
     may_have_duplicates: bool,
-    /// Whether events were refused for lack of room since some have last left.
-    pub(super) is_full: bool,
+    budget: DiskBudget,
+    /// Counted when the queue is full. `None` after a change that needs a new count.
+    shares: Option<Shares>,
+    /// Set if events were refused for lack of room since some have last left.
+    pub(super) shortage: Option<Shortage>,
 }
 
 impl Store {
-    pub(super) fn open(folder: &Path) -> io::Result<Self> {
+    pub(super) fn open(folder: &Path, budget: &DiskBudget) -> io::Result<Self> {
         // The ids do not continue those on the disk, because a folder that was restored from a backup would use some twice.
         let mut random = [0; 16];
         SystemRandom::new().fill(&mut random[1..]).map_err(|_| io::Error::other("the system has no random numbers"))?;
         let mut store = Store {
-            waiting: CheckedOutbox::open(folder.join("waiting"))?,
-            set_aside: CheckedOutbox::open(folder.join("set-aside"))?,
-            finished: CheckedOutbox::open(folder.join("requests"))?,
+            waiting: CheckedOutbox::open(folder.join("waiting"), budget)?,
+            set_aside: CheckedOutbox::open(folder.join("set-aside"), budget)?,
+            finished: CheckedOutbox::open(folder.join("requests"), budget)?,
             requests: BoundedMap::default(),
             next_id: u128::from_be_bytes(random),
             may_have_duplicates: true,
-            is_full: false,
+            budget: budget.clone(),
+            shares: None,
+            shortage: None,
         };
         let of_waiting = store.waiting.items()?.map(|entry| entry.map(|entry| entry?.request));
         for request in store.finished.items()?.chain(of_waiting) {
@@ -81,8 +95,8 @@ impl Store {
         QueueLength::new(self.waiting.count(), self.set_aside.count())
     }
 
-    /// Adds the events that no earlier attempt of the request has added. Returns `false` if the store would exceed `max_bytes`.
-    pub(super) fn add(&mut self, new: NewEvents, max_bytes: u64) -> io::Result<bool> {
+    /// Adds the events that no earlier attempt of the request has added. `max_bytes` is the limit without the reserve.
+    pub(super) fn add(&mut self, new: NewEvents, max_bytes: u64) -> io::Result<Result<(), Shortage>> {
         let NewEvents { stream, caller, digest, events } = new;
         let known = digest.and_then(|digest| self.requests.get(&digest).copied()).unwrap_or_default();
         let mut entries = Vec::new();
@@ -91,19 +105,53 @@ impl Store {
             let id = self.next_id + entries.len() as u128;
             entries.push(Entry { id, stream: stream.clone(), caller: caller.clone(), request, event });
         }
-        let used = self.waiting.bytes() + self.set_aside.bytes();
-        let added = self.waiting.add_within(&entries, max_bytes.saturating_sub(used));
-        if matches!(added, Ok(false)) {
-            self.is_full = used > 0;
-            return Ok(false);
+        if !entries.is_empty()
+            && let Some(shortage) = self.shortage_for(&caller, entries.iter().map(CheckedOutbox::size_of).sum(), max_bytes)?
+        {
+            // No delivery would end the problem of an empty queue.
+            self.shortage = (self.bytes() > 0).then_some(shortage);
+            return Ok(Err(shortage));
         }
         // Also after an error, because the disk may have some of them.
         self.next_id += entries.len() as u128;
-        added?;
+        self.waiting.add(&entries)?;
+        if let Some(shares) = &mut self.shares {
+            entries.iter().for_each(|entry| shares.add(entry));
+        }
         if let Some(RequestProgress { digest, events }) = entries.last().and_then(|entry| entry.request) {
             self.requests.insert(digest, events);
         }
-        Ok(true)
+        Ok(Ok(()))
+    }
+
+    fn bytes(&self) -> u64 {
+        self.waiting.bytes() + self.set_aside.bytes()
+    }
+
+    /// What keeps a caller from adding this many bytes.
+    fn shortage_for(&mut self, caller: &Caller, bytes: u64, max_bytes: u64) -> io::Result<Option<Shortage>> {
+        let used = self.bytes();
+        let shortage = if used + bytes > max_bytes {
+            Shortage::Limit
+        } else if self.budget.check_growth(DiskUse::Queue, used, bytes).is_err() {
+            Shortage::Disk
+        } else {
+            return Ok(None);
+        };
+        let shares = self.shares.take().map_or_else(|| self.count_shares(), Ok)?;
+        if !self.shares.insert(shares).has_reserve_for(caller, bytes, max_bytes) {
+            return Ok(Some(shortage));
+        }
+        Ok(self.budget.check_growth(DiskUse::QueueReserve, used, bytes).is_err().then_some(Shortage::Disk))
+    }
+
+    fn count_shares(&self) -> io::Result<Shares> {
+        let mut shares = Shares::default();
+        let of_set_aside = self.set_aside.items()?.map(|item| item.map(|item| item?.entry));
+        for entry in self.waiting.items()?.chain(of_set_aside).filter_map(Result::transpose) {
+            shares.add(&entry?);
+        }
+        Ok(shares)
     }
 
     /// Up to `limit` of the oldest waiting events. If these begin with damaged ones, it sets them aside, and returns none.
@@ -112,6 +160,7 @@ impl Store {
         let entries = self.waiting.oldest(limit)?;
         let damaged = entries.iter().take_while(|entry| entry.is_none()).count();
         if damaged > 0 {
+            self.shares = None;
             self.set_aside.add(&vec![SetAside::damaged(); damaged])?;
             self.waiting.remove(damaged as u64)?;
         }
@@ -120,14 +169,24 @@ impl Store {
 
     /// Removes the first events that [`Store::oldest`] has returned, because the region has them.
     pub(super) fn confirm(&mut self, entries: &[Entry]) -> io::Result<()> {
-        self.is_full = false;
-        self.remove(entries)
+        self.shortage = None;
+        let shares = self.shares.take();
+        self.remove(entries)?;
+        if let Some(mut shares) = shares
+            && self.bytes() > 0
+        {
+            entries.iter().for_each(|entry| shares.remove(entry));
+            self.shares = Some(shares);
+        }
+        Ok(())
     }
 
     /// Like [`Store::confirm`], for events that the region has refused.
     pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
         let refused = |entry: &Entry| SetAside { reason: reason.to_owned(), entry: Some(Entry { request: None, ..entry.clone() }) };
-        let moved = self.set_aside.add(&entries.iter().map(refused).collect::<Vec<_>>()).and_then(|()| self.remove(entries));
+        let refused: Vec<SetAside> = entries.iter().map(refused).collect();
+        self.budget.check_growth(DiskUse::RefusedEvents, self.set_aside.bytes(), refused.iter().map(CheckedOutbox::size_of).sum())?;
+        let moved = self.set_aside.add(&refused).and_then(|()| self.remove(entries));
         self.may_have_duplicates |= moved.is_err();
         moved
     }
@@ -135,7 +194,8 @@ impl Store {
     fn remove(&mut self, entries: &[Entry]) -> io::Result<()> {
         let all: Vec<RequestProgress> = entries.iter().filter_map(|entry| entry.request).collect();
         let requests: Vec<_> = all.chunk_by(|one, next| one.digest == next.digest).filter_map(|parts| parts.last().copied()).collect();
-        match self.finished.add(&requests) {
+        let has_room = self.budget.check_growth(DiskUse::QueueReserve, 0, requests.iter().map(CheckedOutbox::size_of).sum());
+        match has_room.and_then(|()| self.finished.add(&requests)) {
             // Only the removal frees the disk. The keys stay in memory.
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
             added => added?,
@@ -190,6 +250,7 @@ impl Store {
         let mut items = self.set_aside()?.peekable();
         let mut count = 0;
         self.may_have_duplicates = true;
+        self.shares = None;
         while items.peek().is_some() {
             let mut staying = Vec::new();
             let mut waiting = Vec::new();
@@ -207,7 +268,7 @@ impl Store {
                 match fate {
                     Fate::Stays(item) => staying.push(item),
                     Fate::Waits(entry) => waiting.push(entry),
-                    Fate::Dropped => self.is_full = false,
+                    Fate::Dropped => self.shortage = None,
                 }
             }
             self.waiting.add(&waiting)?;
@@ -217,5 +278,68 @@ impl Store {
         self.may_have_duplicates = false;
         self.set_aside.erase_if_empty()?;
         Ok(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::regions::Subject;
+    use hivemind_core::time::Timestamp;
+
+    use super::*;
+
+    const LIMIT: u64 = 256 << 10;
+
+    fn add(store: &mut Store, author: &str, bytes: usize) -> Result<(), Shortage> {
+        let events = vec![QueuedEvent::new(Subject::new("a").unwrap(), vec![0; bytes].into(), Timestamp(1))];
+        let caller = Caller { author: author.into(), credential: None };
+        store.add(NewEvents { stream: StreamName::new("log").unwrap(), caller, digest: None, events }, LIMIT).unwrap()
+    }
+
+    /// Adds ever smaller events until none fits. Returns how many were added.
+    fn fill(store: &mut Store, author: &str) -> usize {
+        [40_000, 4_000, 400, 1].into_iter().map(|bytes| (0..100).take_while(|_| add(store, author, bytes).is_ok()).count()).sum()
+    }
+
+    #[test]
+    fn a_caller_that_fills_the_queue_with_refused_events_leaves_others_a_bounded_reserve() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Store::open(folder.path(), &DiskBudget::default()).unwrap();
+        let mut store = open();
+        fill(&mut store, "first");
+        assert!((LIMIT - 100..=LIMIT).contains(&store.bytes()), "one caller gets the whole limit");
+        let entries = store.oldest(1_000).unwrap();
+        store.refuse(&entries, &"long reason ".repeat(200)).unwrap();
+
+        assert!(fill(&mut store, "second") > 0);
+        let mut store = open();
+        assert_eq!([fill(&mut store, "first"), fill(&mut store, "second")], [0, 0], "a restart renews nothing");
+        assert_eq!(add(&mut store, "third", 100), Ok(()));
+        for number in 0..10 {
+            fill(&mut store, &format!("caller{number}"));
+        }
+        assert!(store.waiting.bytes() <= LIMIT / 16 + 100);
+
+        let entries = store.oldest(1_000).unwrap();
+        store.confirm(&entries).unwrap();
+        assert_eq!([add(&mut store, "first", 100), add(&mut store, "second", 100)], [Err(Shortage::Limit), Ok(())]);
+    }
+
+    #[test]
+    fn on_a_disk_that_fills_the_largest_caller_stops_first_and_deliveries_never() {
+        let folder = tempfile::tempdir().unwrap();
+        let budget = DiskBudget::default();
+        let mut store = Store::open(folder.path(), &budget).unwrap();
+        add(&mut store, "large", 100_000).unwrap();
+        budget.simulate(16 << 20, 2 << 20);
+        assert_eq!([add(&mut store, "large", 1), add(&mut store, "small", 1)], [Err(Shortage::Disk), Ok(())]);
+
+        budget.simulate(16 << 20, 0);
+        assert_eq!(add(&mut store, "small", 1), Err(Shortage::Disk));
+        let entries = store.oldest(10).unwrap();
+        assert_eq!(store.refuse(&entries, "no stream").unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(store.length(), QueueLength::new(2, 0));
+        store.confirm(&entries).unwrap();
+        assert_eq!((store.length(), store.shortage), (QueueLength::new(0, 0), None));
     }
 }

@@ -36,7 +36,8 @@ impl TableCopies {
         self.prefixes.get_or_init(|| prefixes);
         if let Some(folder) = folder {
             let now = Instant::now();
-            let (stored, states) = database_thread::run(move || StoredCopies::open(&folder, cluster, now)).await;
+            let budget = node.disk_budget.clone();
+            let (stored, states) = database_thread::run(move || StoredCopies::open(&folder, budget, cluster, now)).await;
             let mut entries = self.entries();
             for (id, state) in states {
                 let entry = entries.tables.entry(id.clone()).or_default();

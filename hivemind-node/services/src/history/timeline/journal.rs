@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_core::time::Timestamp;
+use hivemind_runtime::internal::{DiskBudget, DiskUse};
 use tokio::sync::watch;
 
 use super::selection::Selection;
@@ -98,18 +99,21 @@ impl Journal {
     }
 
     /// Writes the new entries to the file. It blocks. The error says what to do.
-    pub(crate) fn save(&self, now: Timestamp) -> Result<(), String> {
+    pub(crate) fn save(&self, now: Timestamp, budget: &DiskBudget) -> Result<(), String> {
         let Some(file) = &self.file else { return Ok(()) };
         let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
-        let result = self.write(&mut file, now);
+        let result = self.write(&mut file, now, budget);
         result.map_err(|error| {
             format!("cannot write the timeline to {}: {error}; check the disk, or a restart loses the new entries", file.path.display())
         })
     }
 
-    fn write(&self, file: &mut JournalFile, now: Timestamp) -> io::Result<()> {
-        let lines = |entries: &[Arc<TimelineEntry>]| -> serde_json::Result<String> {
-            entries.iter().filter(|entry| is_recent(entry, now)).map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect()
+    fn write(&self, file: &mut JournalFile, now: Timestamp, budget: &DiskBudget) -> io::Result<()> {
+        let lines = |entries: &[Arc<TimelineEntry>]| -> io::Result<String> {
+            let recent = entries.iter().filter(|entry| is_recent(entry, now));
+            let lines = recent.map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect::<io::Result<String>>()?;
+            budget.check(DiskUse::Timeline, lines.len() as u64)?;
+            Ok(lines)
         };
         let mut saved = file.saved;
         let new = self.added_after(&mut saved);
@@ -151,7 +155,7 @@ mod tests {
             let journal = Journal::open(path.clone());
             for time in new {
                 add(&journal, time..=time);
-                journal.save(Timestamp(5)).unwrap();
+                journal.save(Timestamp(5), &DiskBudget::default()).unwrap();
             }
             OpenOptions::new().append(true).open(&path).unwrap().write_all(b"{\"id\":\"\xff").unwrap();
         }
@@ -164,7 +168,7 @@ mod tests {
         let journal = Journal::open(folder.path().join(JOURNAL_FILE));
         for start in (0..25_000).step_by(5_000) {
             add(&journal, start..start + 5_000);
-            journal.save(Timestamp(0)).unwrap();
+            journal.save(Timestamp(0), &DiskBudget::default()).unwrap();
             assert!(std::fs::read_to_string(folder.path().join(JOURNAL_FILE)).unwrap().lines().count() <= 2 * MAX_ENTRIES);
         }
         assert!(times(&journal, 0).into_iter().eq((15_000..25_000).rev()));
@@ -177,9 +181,12 @@ mod tests {
         let path = folder.path().join("missing/timeline");
         let journal = Journal::open(path.clone());
         add(&journal, 1..3);
-        assert!(journal.save(Timestamp(5)).is_err());
+        assert!(journal.save(Timestamp(5), &DiskBudget::default()).is_err());
         std::fs::create_dir(path.parent().unwrap()).unwrap();
-        journal.save(Timestamp(5)).unwrap();
+        let full_disk = DiskBudget::default();
+        full_disk.simulate(1 << 30, 0);
+        assert!(journal.save(Timestamp(5), &full_disk).is_err());
+        journal.save(Timestamp(5), &DiskBudget::default()).unwrap();
         assert_eq!(times(&Journal::open(path), 5), [2, 1]);
     }
 }

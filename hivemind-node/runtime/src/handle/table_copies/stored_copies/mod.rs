@@ -12,6 +12,7 @@ use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::regions::{Record, Revision, StreamName, Subject, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
+use hivemind_storage::internal::{DiskBudget, DiskUse};
 use hivemind_storage::read_cache;
 use tokio::time::Instant;
 
@@ -27,6 +28,8 @@ const HEAD_INTERVAL_MS: u64 = 60_000;
 /// The database is rewritten when it exceeds this multiple of the size of the copies by [`SPARE_BYTES`].
 const MAX_GROWTH: u64 = 3;
 const SPARE_BYTES: u64 = 8 << 20;
+/// A new database takes up to this multiple of the size of the copies.
+const REWRITE_GROWTH: u64 = 2;
 /// A deletion causes a rewrite, but only this long after the last one. That limits the cost of frequent deletions.
 const REWRITE_PAUSE: Duration = Duration::from_secs(5);
 /// The pause is longer by this time for each MiB that the last rewrite wrote.
@@ -64,6 +67,7 @@ pub(super) type CopyStates = BTreeMap<TableId, CopyState>;
 pub(super) struct StoredCopies {
     cluster: ClusterId,
     database: Database,
+    budget: DiskBudget,
     /// What the database has.
     saved: CopyStates,
     /// `None` while the database has no former values.
@@ -82,7 +86,7 @@ enum Difference<'a> {
 
 impl StoredCopies {
     /// Also returns the copies in a data folder that are from this cluster.
-    pub(super) fn open(data_folder: &Path, cluster: ClusterId, now: Instant) -> (Self, CopyStates) {
+    pub(super) fn open(data_folder: &Path, budget: DiskBudget, cluster: ClusterId, now: Instant) -> (Self, CopyStates) {
         let mut database = Database::new(data_folder.join(FOLDER));
         let mut found = FoundCopies::default();
         let file = data_folder.join(FORMER_FILE);
@@ -101,7 +105,8 @@ impl StoredCopies {
         let states = found.into_states(cluster);
         // The last process may have left former values.
         let rewrite_at = Some(now);
-        let mut stored = StoredCopies { cluster, database, saved: CopyStates::new(), rewrite_at, pause_end: now, has_failed: false };
+        let mut stored =
+            StoredCopies { cluster, database, budget, saved: CopyStates::new(), rewrite_at, pause_end: now, has_failed: false };
         if former.is_some() && file.exists() {
             stored.save(&states, now);
             // If it stays, the next start has older copies, which are still correct.
@@ -155,9 +160,12 @@ impl StoredCopies {
         if differences.is_empty() {
             return Ok(0);
         }
-        let size: u64 = states.values().map(|state| state.copy.bytes()).sum();
+        let size = size_of_all(states);
+        // Without room, former values must give way to a rewrite sooner.
+        let has_room = self.budget.check(DiskUse::TableCopies, REWRITE_GROWTH * size).is_ok();
+        let max_file_bytes = if has_room { MAX_GROWTH * size + SPARE_BYTES } else { self.budget.allowance() };
         let changes = differences.iter().flat_map(|(id, difference)| difference.changes(self.cluster, id));
-        let bytes = self.database.append(changes, MAX_GROWTH * size + SPARE_BYTES)?;
+        let bytes = self.database.append(changes, max_file_bytes)?;
         for (id, _) in differences {
             match states.get(&id) {
                 Some(state) => self.saved.insert(id, state.clone()),
@@ -174,6 +182,7 @@ impl StoredCopies {
             self.database.clear();
             return Ok(0);
         }
+        self.budget.check_growth(DiskUse::TableCopies, 0, REWRITE_GROWTH * size_of_all(states))?;
         let bytes = self.database.rewrite(states.iter().flat_map(|(id, state)| state.all_changes(self.cluster, id)))?;
         self.pause_end = now + REWRITE_PAUSE + REWRITE_PAUSE_PER_MIB * (bytes >> 20) as u32;
         Ok(bytes)
@@ -207,6 +216,10 @@ impl StoredCopies {
         let is_deleted = state.deletions != saved.deletions || keys.iter().any(|key| state.copy.get(key).is_none());
         Some(if is_deleted { self.pause_end } else { now + REPLACED_STAYS })
     }
+}
+
+fn size_of_all(states: &CopyStates) -> u64 {
+    states.values().map(|state| state.copy.bytes()).sum()
 }
 
 fn stored_key(id: &TableId, key: Option<&Subject>) -> Bytes {

@@ -24,7 +24,7 @@ impl Host {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let now = Instant::now();
-        let (stored, states) = StoredCopies::open(folder.path(), CLUSTER, now);
+        let (stored, states) = StoredCopies::open(folder.path(), DiskBudget::default(), CLUSTER, now);
         let mut host = Host { stored, states, now, folder };
         host.save_after(Duration::ZERO);
         assert_eq!(fs::read_dir(&host.folder).unwrap().count(), 0, "a host without copies has no database");
@@ -67,7 +67,7 @@ impl Host {
 
     fn crash_and_start(&mut self, cluster: ClusterId) -> CopyStates {
         self.stored.database.close();
-        let (stored, found) = StoredCopies::open(self.folder.path(), cluster, self.now);
+        let (stored, found) = StoredCopies::open(self.folder.path(), DiskBudget::default(), cluster, self.now);
         self.stored = stored;
         self.stored.save(&found, self.now);
         found
@@ -213,4 +213,18 @@ fn the_file_of_f1457315_replaces_the_database_once() {
         host.assert_survives_a_crash();
         assert!(!host.folder.path().join(FORMER_FILE).exists());
     }
+}
+
+#[test]
+fn copies_give_way_on_a_disk_without_room_and_return_with_it() {
+    let mut host = Host::new();
+    host.stored.budget.simulate(1 << 20, 60_000);
+    host.write("large", &"x".repeat(10_000));
+    // The next save is a rewrite.
+    host.stored.database.close();
+    assert_eq!(host.save_after(Duration::ZERO), 0);
+    assert!(!host.disk_has(SECRET));
+    host.stored.budget.simulate(1 << 30, 1 << 29);
+    host.save_after(RETRY_DELAY);
+    assert!(host.disk_has(SECRET));
 }
