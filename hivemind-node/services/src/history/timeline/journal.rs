@@ -22,6 +22,9 @@ const MAX_ENTRIES: usize = 10_000;
 /// The maximum age of an entry in milliseconds: 30 days.
 const MAX_AGE_MS: u64 = 30 * 86_400_000;
 
+/// A longer time between two entries may be a jump of the clock. In milliseconds.
+const MAX_GAP_MS: u64 = 86_400_000;
+
 /// No valid file is larger.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
@@ -114,6 +117,9 @@ impl Journal {
             let lines = recent.map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect::<io::Result<String>>()?;
             budget.check(DiskUse::Timeline, lines.len() as u64)?;
             Ok(lines)
+    fn write(&self, file: &mut JournalFile, now: Timestamp) -> io::Result<()> {
+        let lines = |entries: &[Arc<TimelineEntry>]| -> serde_json::Result<String> {
+            entries.iter().map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect()
         };
         let mut saved = file.saved;
         let new = self.added_after(&mut saved);
@@ -122,11 +128,26 @@ impl Journal {
         }
         file.room = match std::mem::take(&mut file.room).checked_sub(new.len()).zip(OpenOptions::new().append(true).open(&file.path).ok()) {
             Some((room, mut opened)) => opened.write_all(lines(&new)?.as_bytes()).map(|()| room)?,
-            None => hivemind_atomic_file::replace(&file.path, lines(&self.added_after(&mut 0))?.as_bytes()).map(|()| MAX_ENTRIES)?,
+            None => hivemind_atomic_file::replace(&file.path, lines(without_old(&self.added_after(&mut 0), now))?.as_bytes())
+                .map(|()| MAX_ENTRIES)?,
         };
         file.saved = saved;
         Ok(())
     }
+}
+
+/// Leaves out the entries that are too old even if the clock has jumped. Pages only hide the others, so they return with the right date.
+fn without_old(entries: &[Arc<TimelineEntry>], now: Timestamp) -> &[Arc<TimelineEntry>] {
+    let mut age_ms = 0;
+    let mut later_ms = now.0;
+    for (place, entry) in entries.iter().enumerate().rev() {
+        age_ms += later_ms.saturating_sub(entry.time_ms).min(MAX_GAP_MS);
+        later_ms = later_ms.min(entry.time_ms);
+        if age_ms > MAX_AGE_MS {
+            return &entries[place + 1..];
+        }
+    }
+    entries
 }
 
 fn is_recent(entry: &TimelineEntry, now: Timestamp) -> bool {
@@ -173,6 +194,16 @@ mod tests {
         }
         assert!(times(&journal, 0).into_iter().eq((15_000..25_000).rev()));
         assert_eq!(times(&journal, MAX_AGE_MS + 24_998), [24_999, 24_998]);
+    }
+
+    #[test]
+    fn a_jump_of_the_clock_takes_only_one_day_from_the_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join(JOURNAL_FILE);
+        let journal = Journal::open(path.clone());
+        add(&journal, (0..=40).map(|day| day * MAX_GAP_MS));
+        journal.save(Timestamp(400 * MAX_GAP_MS)).unwrap();
+        assert!(times(&Journal::open(path), 0).into_iter().eq((11..=40).rev().map(|day| day * MAX_GAP_MS)));
     }
 
     #[test]
