@@ -255,6 +255,8 @@ pub fn cached_cluster_state(cache: &[(Bytes, Bytes)]) -> Option<ClusterState> {
 pub(crate) const CLUSTER_STATE_KEY: Bytes = Bytes::from_static(b"f");
 /// The cache key of what a voter knows about the support of features that are not enabled. Older versions ignore it.
 pub(crate) const FEATURE_SUPPORT_KEY: Bytes = Bytes::from_static(b"u");
+/// The cache key of the time in which the wall clock has not jumped. Older versions ignore it.
+pub(crate) const STEADY_CLOCK_KEY: Bytes = Bytes::from_static(b"w");
 /// The cache key of the last checkpoint.
 pub(crate) const CHECKPOINT_KEY: Bytes = Bytes::from_static(b"k");
 /// The cache has this key while no service is in the registry.

@@ -37,6 +37,7 @@ fn the_encoding_of_frames_is_as_released() {
         .with::<Header>("Header")
         .with::<NodeMessage>("Message")
         .with_added_variant("Message::Comparison", crate::wire::feature::V0_1_3)
+        .with_added_variant("Message::Clock", "it needs the feature v0-1-3")
         .with::<GroupOutcome>("GroupOutcome")
         .with::<ClusterSnapshot>("ClusterSnapshot")
         .with::<RegionQuery>("RegionQuery")

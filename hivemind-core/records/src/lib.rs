@@ -55,6 +55,8 @@ pub mod internal {
     pub use crate::region::checksums::{allow_bound_files, assume_intact_files, keys_with_wrong_values};
     pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::state::effects_of;
+    pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
+    pub use crate::region::ages::Ages;
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
     pub use crate::repair::digest_exchange::SnapshotSource;
@@ -68,6 +70,7 @@ pub mod internal {
 
     /// A struct for each request to a region.
     pub mod requests {
+        pub use crate::model::clock_jumps::KnownDate;
         pub use crate::request::operations::*;
         pub use crate::request::queries::*;
     }

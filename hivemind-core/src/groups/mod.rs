@@ -22,6 +22,7 @@
 
 mod admission;
 mod channel;
+mod clock_guard;
 mod contents;
 mod disk_room;
 mod environment;
@@ -49,11 +50,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
+use hivemind_records::internal::KnownDate;
 pub use hivemind_records::replicated_data::ReplicatedData;
 use hivemind_records::store::{FileId, Files};
 
 use self::channel::Query;
 pub(crate) use self::channel::{Call, Incoming};
+use self::clock_guard::JumpStatus;
 use self::contents::Contents;
 pub use self::contents::RegionCopy;
 use self::environment::Environment;
@@ -307,6 +310,16 @@ impl Groups {
             let stays_voter = members.get(&ctx.node) == Some(&VotingStatus::Voter);
             self.leader_preferences.claim(id, &replica.status, stays_voter && !self.environment.is_disk_full, ctx);
             self.handle(id, ReplicaInput::Tick { raft_members: members.clone(), spare: spare.clone(), name: name.clone() });
+        }
+    }
+
+    /// Tells the date to the regions that this node leads, if their clocks have jumped.
+    pub(crate) fn handle_date(&mut self, known: KnownDate) {
+        for (&id, group) in &mut self.groups {
+            if group.replica.status.jumps != JumpStatus::None {
+                group.replica.push(ReplicaInput::Date(known));
+                self.changed.insert(id);
+            }
         }
     }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hivemind_records::RunTable;
 
+use super::clock_guard::JumpStatus;
 use super::group::{FailureKind, Group};
 use super::replica::ReplicaStatus;
 use crate::cluster_state::ClusterState;
@@ -162,6 +163,18 @@ impl<'a> Overview<'a> {
     /// What the repairs and transfers of this node wait for.
     pub(crate) fn copy_problems(self) -> impl Iterator<Item = String> {
         self.groups.values().filter_map(|group| group.replica.status.copy_problem.clone().or_else(|| group.loss_problem()))
+    }
+
+    /// One problem for each region that this node leads, and that keeps records until the date is confirmed.
+    pub(crate) fn date_problems(self) -> impl Iterator<Item = String> {
+        self.groups.values().filter_map(|group| {
+            let JumpStatus::Keeps(stream) = &group.replica.status.jumps else { return None };
+            let name = &group.name;
+            Some(format!(
+                "the clock has jumped by more than a day, so the region {name} keeps records that this date would remove, for example in \
+                 {stream}; if the date of this host is wrong, set its clock. If it is right, run `hivemind region confirm-date {name}`"
+            ))
+        })
     }
 
     /// The runs in this node's copy of a region. `None` without a copy.

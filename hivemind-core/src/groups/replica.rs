@@ -8,12 +8,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_records::RunTable;
+use hivemind_records::internal::KnownDate;
 use hivemind_records::query_queue::Asker;
 use hivemind_records::store::{FileError, FileId, Files, ReadError};
 use imbl::OrdMap;
 
 use super::admission::Inquiry;
 use super::channel::{Batch, BatchMessage, BatchOutcome, Lane, Status};
+use super::clock_guard::JumpStatus;
 use super::frozen_copy::FrozenCopy;
 use super::{AccessRules, CopyProgress};
 use crate::context::Context;
@@ -61,6 +63,8 @@ pub(super) enum ReplicaInput {
     RequestTimer,
     /// The files of the log or of the snapshot are damaged.
     RewriteLog,
+    /// What this node knows about the date.
+    Date(KnownDate),
     /// As the leader, let this voter lead, if it can.
     TransferLeadership {
         target: NodeId,
@@ -85,6 +89,7 @@ impl ReplicaInput {
             ReplicaInput::Message { message, .. } => {
                 matches!(message, GroupMessage::SnapshotChunk(_) | GroupMessage::SnapshotChunkRequest(_))
             }
+            ReplicaInput::Date(_) => true,
             input => matches!(
                 input,
                 ReplicaInput::Peer { .. }
@@ -158,6 +163,7 @@ pub(super) struct ReplicaStatus {
     pub(super) progress: Option<CopyProgress>,
     /// What the transfer or the repair waits for, as of the last tick.
     pub(super) copy_problem: Option<String>,
+    pub(super) jumps: JumpStatus,
     /// Why the data cannot write its files.
     pub(super) file_failure: Option<FileError>,
     /// See [`ReplicatedData::problems`]. Only the leader has them, as of its last tick.

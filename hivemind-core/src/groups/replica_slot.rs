@@ -11,6 +11,7 @@ use hivemind_records::repair::Damage;
 use hivemind_records::store::{Files, ReadError};
 
 use super::admission::{Admission, Inquiry};
+use super::clock_guard::ClockGuard;
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::repairs::{self, Repairs};
@@ -63,6 +64,7 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     membership_round: u64,
     /// The last [`ReplicatedData::begin_term_command`] of this node, its term, and when it was proposed.
     begin_term: Option<(ProposalId, u64, Now)>,
+    clock_guard: ClockGuard,
     /// A proposal whose check needs the data.
     unchecked: Option<GroupOutput<ReplicatedState<D>>>,
     changes: DataChanges<D::Topic>,
@@ -90,6 +92,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             due_command: None,
             membership_round: 0,
             begin_term: None,
+            clock_guard: ClockGuard::default(),
             unchecked: None,
             changes: DataChanges::None,
             problems: Arc::default(),
@@ -255,6 +258,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     /// As the leader, proposes the first command of its term. Proposes it again before the time of the log jumps.
     fn begin_term(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_leader()) else { return };
+        self.clock_guard.note_jump(group, &self.admission.rules, ctx);
         // No lifetime can be renewed during a stall, so that time must not count either.
         if group.is_stalled() {
             self.begin_term = None;
@@ -447,6 +451,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return self.give_up(input.asker()) };
+        self.clock_guard.note_jump(group, &self.admission.rules, ctx);
         match input {
             ReplicaInput::Message { from, message } => {
                 self.outputs.extend(group.handle_message(from, message, ctx).err().map(|rule| ReplicaOutput::Invalid(from, rule)));
@@ -476,6 +481,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
             ReplicaInput::TransferLeadership { target } => leader_moves::transfer(group, target, ctx),
+            ReplicaInput::Date(known) => self.clock_guard.handle_date(group, known, ctx),
             ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
             ReplicaInput::RewriteLog => group.rewrite_log(ctx.now.time),
             ReplicaInput::Persisted { number } => group.handle_persisted(number, ctx),
@@ -563,6 +569,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             comparison: group.comparison_status(),
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
+            jumps: self.clock_guard.status(group),
             file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),
             problems: Arc::clone(&self.problems),
         }

@@ -100,6 +100,7 @@ use self::health::clock_monitor::ClockMonitor;
 use self::health::completeness::Completeness;
 use self::health::condition_monitor::ConditionMonitor;
 use self::health::problem_monitor::ProblemMonitor;
+use self::health::steady_clock::SteadyClock;
 use self::recovery::operator_changes::OperatorChanges;
 use self::requests::control_plane::{ControlClient, ProposalOrigin};
 use self::requests::publish_requests::{self, PublishRequests};
@@ -176,6 +177,7 @@ pub struct Machine {
     feature_rollout: FeatureRollout,
     problems: ProblemMonitor,
     clocks: ClockMonitor,
+    steady_clock: SteadyClock,
     operator_changes: OperatorChanges,
     publish_requests: PublishRequests,
     requests: ControlClient,
@@ -197,6 +199,7 @@ impl Machine {
     /// Returns the answer that the documentation of the input names. A machine that has stopped answers nothing.
     pub fn handle_input(&mut self, input: MachineInput, now: Now) -> Option<InputAnswer> {
         self.now = Now { time: self.now.time.max(now.time), wall: now.wall };
+        self.steady_clock.observe(self.now);
         if self.phase == Phase::Stopped {
             return None;
         }

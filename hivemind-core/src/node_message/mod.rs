@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod channel;
 pub(crate) mod comparison;
+mod clock;
 pub(crate) mod copy_report;
 pub(crate) mod items;
 mod peer;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use self::channel::{Request, Response};
 use self::comparison::ComparisonMessage;
+pub(crate) use self::clock::ClockMessage;
 pub(crate) use self::peer::{EncodedPeerMessage, PeerMessage};
 pub(crate) use self::site::SiteMessage;
 use crate::control_outcome::ControlOutcome;
@@ -50,6 +52,7 @@ pub(crate) enum NodeMessage {
         group: GroupId,
         message: ComparisonMessage,
     },
+    Clock(ClockMessage),
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     #[serde(skip)]

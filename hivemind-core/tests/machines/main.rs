@@ -7,6 +7,7 @@ mod byzantine_member;
 mod changed_addresses;
 mod changed_settings;
 mod channel;
+mod clock_jumps;
 mod clocks;
 mod commit_notices;
 mod comparison;

@@ -40,6 +40,7 @@ const WRITES: &[(&str, &str, &str)] = &[
     ("retryRecords", "", ""),
     ("restoreLost", "", r#"{"entries":"AA=="}"#),
     ("giveUpLost", "", r#"{"revisions":[{"first":1,"last":1}]}"#),
+    ("confirmDate", "", ""),
     ("sendRun", "", "RUN"),
     ("cancelRun", "", ""),
     ("createApplication", "", APPLICATION),

@@ -62,6 +62,8 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("region salvage", "global --give-up --yes", 1),
     ("region salvage", "global --from cluster.backup", 1),
     ("region verify", "eu --trust db1 --yes", 1),
+    ("region confirm-date", "global", 2),
+    ("region confirm-date", "--yes", 0),
     ("region delete-copy", "COPY --yes", 1),
     ("region delete", "global --yes", 1),
     ("region delete", "eu", 2),

@@ -1,5 +1,7 @@
 //! What the leader checks before it appends a command: the rights of its sender, and the room in the region.
 
+use hivemind_types::wire::grants::Right;
+
 use super::room::Room;
 use super::stream_access::check_stream_access;
 use super::{audit, losses, protection, transaction};
@@ -161,6 +163,8 @@ impl<'a> Admission<'a> {
                 batch.check_sendable(access).map_err(denied)?;
                 self.admit(&batch.to_write())
             }
+            // That right also allows shorter limits for all streams.
+            Operation::ConfirmDate { .. } => access.check(Right::Write, "*").map_err(denied),
             Operation::ReportQueue { host, .. } => access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid),
             _ => match operation.needed_right() {
                 NeededRight::On(..) => Ok(()),

@@ -8,6 +8,7 @@ use super::{losses, queued_writes, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, StreamConfig, StreamName};
 use crate::request::error::Fault;
+use crate::request::operations::ConfirmDate;
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Outcome;
 use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
@@ -137,6 +138,13 @@ impl Applier<'_> {
             Operation::ReportQueue { host, length } => self.data.queues.set_length(&host, length, now),
             Operation::BeginRules { rules } => self.data.begin_rules(rules),
             Operation::BeginTerm {} => self.data.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) }),
+            Operation::NoteClockJump { from } => self.note_clock_jump(before, from, now),
+            Operation::ConfirmDate { known } => {
+                let remaining = self.data.streams.clock_jumps().confirmed(known, now);
+                let has_changed = remaining != *self.data.streams.clock_jumps();
+                self.data.streams.set_clock_jumps(remaining);
+                return Ok(wire::encode_result(Ok(Reply::to::<ConfirmDate>(&has_changed))));
+            }
             Operation::Expire {} => self.expire(now)?,
             Operation::TrimHistory { bytes } => self.data.streams.trim_history(bytes)?,
             Operation::MarkLost { streams } => self.mark_lost(streams),
@@ -182,6 +190,17 @@ impl Applier<'_> {
         let result = wire::encode_outcome(table, &outcome);
         self.data.receipts.keep_whole_result(&result, whole, now);
         result
+    }
+
+    /// `before` is the time of the last command.
+    fn note_clock_jump(&mut self, before: Timestamp, from: Timestamp, now: Timestamp) {
+        // Only the snapshots of these rules have room for jumps.
+        if self.data.streams.rules() >= Rules::Paced {
+            // A new leader may not have applied all earlier commands when it measured the jump.
+            let jumps = self.data.streams.clock_jumps().with(from.max(before), now);
+            self.data.streams.set_clock_jumps(jumps);
+        }
+        self.data.postpone(now.0.saturating_sub(before.0));
     }
 
     fn mark_lost(&mut self, streams: Vec<(StreamName, RevisionSet)>) {

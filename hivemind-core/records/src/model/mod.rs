@@ -1,6 +1,7 @@
 //! The values that all other modules use: names, records, revisions, settings and limits.
 
 mod attributes;
+pub(crate) mod clock_jumps;
 mod config;
 mod delivery;
 pub(crate) mod effect_hash;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
+use hivemind_types::time::Timestamp;
 use hivemind_types::wire::grants::Right;
 use smallvec::SmallVec;
 use smol_str::SmolStr;
@@ -12,7 +13,7 @@ use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
 use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
-use super::features::{NONE, PACED, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
+use super::features::{CLOCK_JUMPS, NONE, PACED, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
@@ -20,6 +21,7 @@ use super::retry::{RequestKey, RequestStep};
 use super::runs::RunCommand;
 use super::session::SessionCommand;
 use super::transaction::{Outcome, Transaction};
+use crate::model::clock_jumps::KnownDate;
 use crate::model::{
     ConsumerConfig, Entry, NewRecord, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName,
     Subject,
@@ -165,6 +167,16 @@ requests! {
     /// Excludes the time since the last operation from all lifetimes and timeouts.
     BeginTerm {} -> () {
         wire: released, features: NONE, right: Leader, retry: AtMostOnce
+    }
+
+    /// Like [`BeginTerm`], and excludes the time since `from` from the ages of records too.
+    NoteClockJump { from: Timestamp } -> () {
+        wire: 8, features: CLOCK_JUMPS, right: Leader, retry: AtMostOnce
+    }
+
+    /// Lets the jumps of the clock count for the ages of records, up to this date. The reply says whether more time counts now.
+    ConfirmDate { known: KnownDate } -> bool {
+        wire: 9, features: CLOCK_JUMPS, right: OwnRules, retry: AtMostOnce
     }
 
     /// Removes what has reached its age or lifetime, and delivers again what was not settled in time.

@@ -11,6 +11,8 @@
 //! [`LocalState`] follows each stream, and the list of files also has the damaged ones that the node keeps.
 //!
 //! Once a host has used its queue, which needs the feature `sites`, formats 9 and 10 replace these. The [`HostQueues`] follow the guarantees.
+//!
+//! While the clock has [jumps](ClockJumps), which need the feature `v0-1-3`, formats 11 and 12 replace these. The jumps follow the queues.
 
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
@@ -28,6 +30,7 @@ use super::run_table::RunTable;
 use super::session_owners::SessionOwners;
 use super::sessions::{SessionTerms, Sessions};
 use super::streams::Streams;
+use crate::model::clock_jumps::ClockJumps;
 use crate::model::{MAX_BODY_BYTES, Record, Revision, RevisionSet, StreamConfig, StreamName};
 use crate::request::Rules;
 use crate::storage::{FileId, ReadError};
@@ -37,7 +40,9 @@ use crate::stream::map::StreamMap;
 use crate::stream::{KeyState, LocalState, Stream, StreamManifest};
 
 /// The newest version of the format.
-pub const VERSION: u8 = 10;
+pub const VERSION: u8 = 12;
+const JUMPS_VERSION: u8 = 11;
+const QUEUES_MANIFEST_VERSION: u8 = 10;
 const QUEUES_VERSION: u8 = 9;
 pub(crate) const PACED_MANIFEST_VERSION: u8 = 8;
 const PACED_VERSION: u8 = 7;
@@ -115,6 +120,7 @@ pub(crate) fn encode_part(region: &RegionData, progress: &mut Progress, budget: 
             Rules::First => FIRST_VERSION,
             Rules::Versions => UPGRADED_VERSION,
             Rules::Sessions => SESSIONS_VERSION,
+            Rules::Paced if !region.streams.clock_jumps().is_empty() => JUMPS_VERSION,
             Rules::Paced if region.queues.is_empty() => PACED_VERSION,
             Rules::Paced => QUEUES_VERSION,
         };
@@ -149,8 +155,9 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
         Rules::First | Rules::Versions => MANIFEST_VERSION,
         // A repair can begin before the region has applied the command that begins the new rules.
         Rules::Sessions if !region.streams.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
+        Rules::Paced if !region.streams.clock_jumps().is_empty() => VERSION,
         Rules::Sessions | Rules::Paced if region.queues.is_empty() => PACED_MANIFEST_VERSION,
-        Rules::Sessions | Rules::Paced => VERSION,
+        Rules::Sessions | Rules::Paced => QUEUES_MANIFEST_VERSION,
     };
     FileIdentities::encode(&region.streams, bytes);
     bytes.push(version);
@@ -174,7 +181,10 @@ pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError>
 }
 
 fn is_manifest(version: u8) -> bool {
-    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | PACED_MANIFEST_VERSION | VERSION)
+    matches!(
+        version,
+        FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | PACED_MANIFEST_VERSION | QUEUES_MANIFEST_VERSION | VERSION
+    )
 }
 
 fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
@@ -218,6 +228,9 @@ fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
     if version >= QUEUES_VERSION {
         codec::encode_into(&region.queues, bytes);
     }
+    if version >= JUMPS_VERSION {
+        codec::encode_into(region.streams.clock_jumps(), bytes);
+    }
 }
 
 fn head(region: &RegionData) -> Head {
@@ -254,6 +267,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
         if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
     let guarantees: Guarantees = if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Guarantees::default() };
     let queues = if version >= QUEUES_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { HostQueues::default() };
+    let clock_jumps = if version >= JUMPS_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { ClockJumps::default() };
     let mut removals = removals.into_iter();
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor::default();
@@ -316,7 +330,8 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
         _ => Rules::Sessions,
     };
     let revisions = Revisions { last: revision, skipped };
-    let streams = Streams::new(streams, revisions, rules).ok_or(SnapshotError::Inconsistent("an impossible size"))?;
+    let mut streams = Streams::new(streams, revisions, rules).ok_or(SnapshotError::Inconsistent("an impossible size"))?;
+    streams.set_clock_jumps(clock_jumps);
     streams.debug_assert_invariants();
     Ok(RegionData {
         streams,
@@ -347,6 +362,9 @@ mod tests {
             .assert_unchanged();
         let format = hivemind_types::testing::Format::new("region-snapshot-repairs", PACED_MANIFEST_VERSION);
         format.with::<Removals>("Removals").with::<LocalState>("LocalState").with::<Guarantees>("Guarantees").assert_unchanged();
-        hivemind_types::testing::Format::new("region-snapshot-queues", VERSION).with::<HostQueues>("Queues").assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-queues", QUEUES_MANIFEST_VERSION)
+            .with::<HostQueues>("Queues")
+            .assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-jumps", VERSION).with::<ClockJumps>("Jumps").assert_unchanged();
     }
 }

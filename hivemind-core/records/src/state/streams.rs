@@ -8,6 +8,7 @@ use hivemind_types::time::Timestamp;
 
 use super::revisions::Revisions;
 use crate::model::effect_hash::EffectHash;
+use crate::model::clock_jumps::ClockJumps;
 use crate::model::{EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName, Subject};
 use crate::request::error::Fault;
 use crate::request::{Refusal, Rules};
@@ -26,6 +27,7 @@ pub(crate) struct Streams {
     by_name: StreamMap,
     pub(crate) revisions: Revisions,
     rules: Rules,
+    clock_jumps: ClockJumps,
     /// The size of all records in bytes.
     bytes: u64,
     /// The size of all consumers in bytes.
@@ -50,6 +52,7 @@ impl Streams {
         let bytes = by_name.values().map(Stream::bytes).try_fold(0, u64::checked_add)?;
         let consumer_bytes = by_name.values().map(Stream::consumer_bytes).sum();
         Some(Streams { by_name, revisions, rules, bytes, consumer_bytes, changes: Vec::new(), effects: 0 })
+        Some(Streams { by_name, revisions, rules, clock_jumps: ClockJumps::default(), bytes, consumer_bytes, changes: Vec::new() })
     }
 
     /// One empty stream, under the first rules.
@@ -58,6 +61,15 @@ impl Streams {
         let mut by_name = StreamMap::default();
         by_name.insert(name, stream);
         Streams { by_name, revisions, rules: Rules::First, bytes: 0, consumer_bytes: 0, changes: Vec::new(), effects: 0 }
+        Streams {
+            by_name,
+            revisions,
+            rules: Rules::First,
+            clock_jumps: ClockJumps::default(),
+            bytes: 0,
+            consumer_bytes: 0,
+            changes: Vec::new(),
+        }
     }
 
     /// The last revision.
@@ -67,6 +79,17 @@ impl Streams {
 
     pub(crate) fn rules(&self) -> Rules {
         self.rules
+    }
+
+    pub(crate) fn clock_jumps(&self) -> &ClockJumps {
+        &self.clock_jumps
+    }
+
+    pub(crate) fn set_clock_jumps(&mut self, jumps: ClockJumps) {
+        for name in self.names() {
+            self.by_name[&name].clock_jumps = jumps.clone();
+        }
+        self.clock_jumps = jumps;
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -185,6 +208,7 @@ impl Streams {
     pub(crate) fn create(&mut self, name: StreamName, config: StreamConfig) {
         debug_assert!(!self.contains_key(&name), "a new stream replaces no other");
         let mut stream = Stream::new(config, self.revision(), self.rules >= Rules::Versions);
+        stream.clock_jumps = self.clock_jumps.clone();
         if self.rules >= Rules::Paced {
             stream.begin_pacing();
         }
@@ -243,6 +267,7 @@ impl Streams {
             self.values().map(Stream::consumer_bytes).sum::<u64>(),
             "the size is the sum of the consumers"
         );
+        debug_assert!(self.values().all(|stream| stream.clock_jumps == self.clock_jumps), "all streams count the same time");
         debug_assert!(self.values().all(|stream| stream.written.is_empty()), "each write is finished");
         debug_assert!(
             self.values().all(|stream| stream.is_upgraded == (self.rules >= Rules::Versions)),

@@ -34,6 +34,7 @@ use self::record_chunk::RecordChunk;
 use self::record_map::Records;
 use self::stored::{Newest, StoredRecord};
 use crate::model::effect_hash::EffectHash;
+use crate::model::clock_jumps::ClockJumps;
 use crate::model::{
     Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record, Revision, RevisionSet, StreamConfig,
     StreamName, StreamStatus, Subject, SubjectFilter,
@@ -84,6 +85,8 @@ pub(crate) struct Stream {
     pub(super) keys: Option<KeyState>,
     /// The age of no record that the limits may remove counts from an earlier time. It saves reads.
     oldest_time: Timestamp,
+    /// The same in all streams of a region.
+    pub(super) clock_jumps: ClockJumps,
     /// The revision of the last record.
     pub(super) last: Revision,
     /// The highest revision that was removed. A reader below it may have missed records.
@@ -120,6 +123,7 @@ impl Stream {
             lifetimes: Lifetimes::default(),
             keys: None,
             oldest_time: Timestamp(0),
+            clock_jumps: ClockJumps::default(),
             last: created,
             removed_through: created,
             consumers: OrdMap::new(),

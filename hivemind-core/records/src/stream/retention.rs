@@ -11,6 +11,7 @@ use hivemind_types::time::Timestamp;
 
 use super::Stream;
 use super::history::{Amount, Version};
+use crate::model::clock_jumps::ClockJumps;
 use crate::model::{Revision, StreamConfig, StreamName, Subject};
 use crate::request::Refusal;
 use crate::request::error::{Fault, unless_lost};
@@ -41,10 +42,6 @@ impl StreamConfig {
 
     fn is_exceeded(&self, amount: Amount) -> bool {
         self.is_exceeded_by(amount, u64::MAX)
-    }
-
-    fn is_too_old(&self, since: Timestamp, now: Timestamp) -> bool {
-        self.max_age_ms.is_some_and(|age| since.0.saturating_add(age) <= now.0)
     }
 }
 
@@ -82,12 +79,27 @@ impl Stream {
         if self.config.is_table { self.history.recent } else { Amount { records: self.records.len(), bytes: self.bytes } }
     }
 
+    fn is_too_old(&self, since: Timestamp, now: Timestamp) -> bool {
+        let limit = self.config.max_age_ms.and_then(|age| self.clock_jumps.time_with_age(age, now));
+        limit.is_some_and(|limit| since <= limit)
+    }
+
+    /// Whether the limit of age would remove further records if the clock had made only these jumps.
+    pub(crate) fn would_shrink_with(&self, jumps: &ClockJumps, now: Timestamp) -> bool {
+        let Some(age) = self.config.max_age_ms else { return false };
+        if jumps.time_with_age(age, now) <= self.clock_jumps.time_with_age(age, now) {
+            return false;
+        }
+        // A table keeps some versions beyond its limits, so only a sweep shows whether it would remove any.
+        let max = if self.config.is_table { SMALL as usize } else { 1 };
+        let mut trial = Stream { clock_jumps: jumps.clone(), ..self.clone() };
+        trial.sweep(max, now).is_ok_and(|passed| passed == max || trial.records.len() < self.records.len())
+    }
+
     /// Whether the limits may be exceeded. It reads nothing. They rest while the stream waits for its salvage.
     fn may_exceed_limits(&self, now: Timestamp) -> bool {
         let amount = self.limited();
-        amount.records > 0
-            && self.records.lost.is_empty()
-            && (self.config.is_exceeded(amount) || self.config.is_too_old(self.oldest_time, now))
+        amount.records > 0 && self.records.lost.is_empty() && (self.config.is_exceeded(amount) || self.is_too_old(self.oldest_time, now))
     }
 
     fn exceeds_limits(&self, now: Timestamp) -> Result<bool, ReadError> {
@@ -102,7 +114,7 @@ impl Stream {
             Some(version) => self.records.get(version.replaced.by)?,
             None => self.records.after(Revision(0)).next().transpose()?,
         };
-        Ok(oldest.is_some_and(|record| self.config.is_too_old(record.head.time, now)))
+        Ok(oldest.is_some_and(|record| self.is_too_old(record.head.time, now)))
     }
 
     /// Whether the leader should propose a step now. While it cannot read the oldest record, it waits for the repair.
@@ -151,7 +163,7 @@ impl Stream {
         for record in self.records.after(Revision(0)).take(max) {
             let record = record?;
             self.oldest_time = record.head.time;
-            if !self.config.is_exceeded(amount) && !self.config.is_too_old(record.head.time, now) {
+            if !self.config.is_exceeded(amount) && !self.is_too_old(record.head.time, now) {
                 break;
             }
             amount = amount.without(record.size());
@@ -181,13 +193,13 @@ impl Stream {
             let version = version?;
             // The time of the replacement takes a read, and does not matter if there is too much anyway.
             if !self.config.is_exceeded(amount) {
-                if !self.config.is_too_old(self.oldest_time, now) {
+                if !self.is_too_old(self.oldest_time, now) {
                     break;
                 }
                 self.records.check(version.replaced.by)?;
                 let Some((replacement, _)) = records.get(&version.replaced.by)? else { break };
                 self.oldest_time = replacement.head.time;
-                if !self.config.is_too_old(self.oldest_time, now) {
+                if !self.is_too_old(self.oldest_time, now) {
                     break;
                 }
             }

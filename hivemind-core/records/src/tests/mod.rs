@@ -2,6 +2,7 @@
 
 mod batches;
 mod churn;
+mod clock_jumps;
 mod consumers;
 mod digests;
 mod files;

@@ -81,6 +81,7 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
         | NodeMessage::Problems(_)
         | NodeMessage::Runs(_)
         | NodeMessage::Comparison { .. }
+        | NodeMessage::Clock(_)
         | NodeMessage::Group { .. }
         | NodeMessage::Peer { .. }
         | NodeMessage::Request { .. }

@@ -88,9 +88,15 @@ impl ClockMonitor {
         Now { wall: others.filter(|others| now.wall.0.saturating_sub(others.0) > TOLERANCE_MS).unwrap_or(now.wall), ..now }
     }
 
+    /// The other members whose clocks agree with this node's clock.
+    pub(crate) fn agreeing(&self, now: Now) -> impl Iterator<Item = NodeId> {
+        let agrees = move |reading: &Reading| reading.advanced_to(now.time).0.abs_diff(now.wall.0) <= TOLERANCE_MS;
+        self.readings.iter().filter(move |(_, reading)| agrees(reading)).map(|(node, _)| *node)
+    }
+
     /// The number of other members whose clocks do not agree with this node's clock.
     fn disagreeing(&self, now: Now) -> usize {
-        self.clocks(now.time).filter(|clock| clock.0.abs_diff(now.wall.0) > TOLERANCE_MS).count()
+        self.readings.len() - self.agreeing(now).count()
     }
 
     /// Whether the clock of this node is set, and is part of a majority that agrees. `is_alone`: the cluster has no other member.

@@ -10,3 +10,4 @@ mod problems;
 mod region_problems;
 pub(crate) mod replica_panics;
 mod site_problems;
+pub(super) mod steady_clock;

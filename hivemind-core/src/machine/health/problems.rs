@@ -104,6 +104,7 @@ impl Machine {
         let damaged_copy = self.copies.damaged_file_problem();
         self.groups.overview().copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
         self.groups.failures().log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
+        self.groups.overview().date_problems().for_each(|message| add(ProblemKind::Clock, message));
         self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
         // A node that is not a subscriber yet has a problem with its membership or admission.
         if self.subscribed_state().is_some() {

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_records::internal::KnownDate;
+
 use crate::admission::Output as AdmissionOutput;
 use crate::cluster_state::ClusterState;
 use crate::context::Report;
@@ -402,6 +404,18 @@ impl Machine {
         }
     }
 
+    /// Tells the regions what this node knows about the date. While that is not enough for one of them, it asks other members.
+    fn check_date(&mut self) {
+        let mut ctx = context!(self);
+        self.steady_clock.save_if_due(ctx.out);
+        let own = self.steady_clock.date();
+        // The context has an earlier time if most members contradict this clock.
+        self.groups.handle_date(KnownDate { date: ctx.now.wall, ..own });
+        if self.groups.overview().date_problems().next().is_some() {
+            self.steady_clock.ask(self.clocks.agreeing(self.now), &mut ctx);
+        }
+    }
+
     /// Repeats what must be known to the cluster about this node, and schedules the next check. Does nothing if `round`
     /// belongs to an earlier membership.
     pub(crate) fn continue_condition_checks(&mut self, round: u64) {
@@ -422,6 +436,7 @@ impl Machine {
             }
             self.announce_settings();
             self.check_sites();
+            self.check_date();
             self.roll_out_features(!is_pending);
             self.start_missing_groups(is_pending);
             if !is_pending {

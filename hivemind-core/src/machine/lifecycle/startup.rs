@@ -18,6 +18,7 @@ use crate::ids::{BootNonce, ClusterId, Epoch, GroupId, Index, NodeId, NodeName, 
 use crate::keys::Keys;
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::health::condition_monitor::ConditionMonitor;
+use crate::machine::health::steady_clock::SteadyClock;
 use crate::machine::recovery::operator_changes::OperatorChanges;
 use crate::machine::requests::publish_requests;
 use crate::machine::{Machine, Phase, cluster_state_cache};
@@ -171,6 +172,7 @@ impl Machine {
             feature_rollout: Default::default(),
             problems: Default::default(),
             clocks: Default::default(),
+            steady_clock: SteadyClock::restore(&cache, now),
             operator_changes: Default::default(),
             publish_requests: Default::default(),
             requests: Default::default(),

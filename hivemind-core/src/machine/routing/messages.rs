@@ -60,6 +60,7 @@ impl Machine {
                 return self.dispatch_to_group(from, group, Incoming::Response(asker, response));
             }
             NodeMessage::Comparison { group, message } => return self.dispatch_comparison(from, group, message),
+            NodeMessage::Clock(message) => self.steady_clock.handle_message(from, message, &mut context!(self)),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),
             NodeMessage::Problems(message) => return self.handle_problems_message(from, message),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),

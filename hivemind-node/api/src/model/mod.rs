@@ -12,6 +12,7 @@ mod comparison;
 mod configs;
 mod credentials;
 mod daemon_settings;
+mod date;
 mod ephemeral;
 mod events;
 mod fault_tolerance;
@@ -60,6 +61,7 @@ pub use credentials::{
     RotationBody, WithDetail,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
+pub use date::ConfirmedDate;
 pub use ephemeral::{AdmittedHostDetails, MaybeEphemeral, TokenDetails, TokenOptions};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{

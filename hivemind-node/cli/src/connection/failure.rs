@@ -57,6 +57,7 @@ fn check_command(path: &str) -> &'static str {
         "ca" => "hivemind ca show",
         "kv" => "hivemind kv list",
         "purge" => "hivemind kv history KEY",
+        "date" => "hivemind problems",
         "losses" => "hivemind region salvage REGION",
         "streams" => "hivemind stream list",
         "runs" => "hivemind runs",

@@ -15,6 +15,7 @@ use crate::cluster::members::member_name;
 use crate::cluster::voters::describe_groups;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
+use crate::recovery::confirm_date::{self, ConfirmDateArgs};
 use crate::recovery::region_copies;
 use crate::recovery::salvage::{self, SalvageArgs};
 use crate::terminal::input::confirm;
@@ -95,6 +96,9 @@ pub enum RegionSubcommand {
     /// List the records that no voter can read. Take them from a backup, or give them up
     #[command(after_help = "Example:\n  hivemind region salvage global\n  hivemind region salvage global --from cluster.backup")]
     Salvage(SalvageArgs),
+    /// Confirm the date after a jump of the clock, so that old records are removed again
+    #[command(after_help = "Example:\n  hivemind region confirm-date global")]
+    ConfirmDate(ConfirmDateArgs),
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, printer: &Printer) -> Result<(), CliError> {
@@ -105,6 +109,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, print
         RegionSubcommand::Verify(args) => comparison::verify(client, args, printer).await,
         RegionSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
         RegionSubcommand::Recover { name, copy, yes } => region_copies::recover(client, name, copy.as_deref(), *yes, printer).await,
+        RegionSubcommand::ConfirmDate(args) => confirm_date::run(client, args, printer).await,
         RegionSubcommand::Salvage(args) => salvage::run(client, args, printer).await,
         RegionSubcommand::Copies { name } => region_copies::list(client, name.as_ref(), printer).await,
         RegionSubcommand::DeleteCopy { id, yes } => region_copies::delete(client, id, *yes, printer).await,

@@ -6,6 +6,7 @@ mod backup_encryption;
 mod backup_reader;
 mod backup_series;
 mod backup_summary;
+pub(crate) mod confirm_date;
 mod lost_hosts;
 mod partial_backup;
 pub(crate) mod recover;

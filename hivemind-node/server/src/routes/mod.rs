@@ -77,6 +77,7 @@ static RESOURCES: &[&[Route]] = &[
     records::purge::ROUTES,
     records::queue::ROUTES,
     records::salvage::ROUTES,
+    records::date::ROUTES,
     records::sessions::ROUTES,
     records::streams::ROUTES,
     recovery::ROUTES,

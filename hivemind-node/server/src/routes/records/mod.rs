@@ -2,6 +2,7 @@
 
 mod acquiring;
 pub(super) mod consumers;
+pub(super) mod date;
 pub(super) mod keys;
 pub(super) mod protection;
 pub(super) mod purge;

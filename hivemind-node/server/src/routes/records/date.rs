@@ -1,0 +1,32 @@
+//! Confirms the date, so that a jump of the clock counts for the age of records.
+
+use axum::response::Response;
+use hivemind_api::model::ConfirmedDate;
+use hivemind_api::rfc3339;
+use hivemind_client::internal::requests::{self, KnownDate};
+use hivemind_core::wire::access::Right;
+
+use super::RegionAccess;
+use crate::api_error::ApiError;
+use crate::operation::{Method, Operation, Route};
+use crate::request_context::RequestContext;
+
+pub(crate) const ROUTES: &[Route] = &[Operation::write_records::<ConfirmedDate>(
+    Method::Post,
+    "/api/v1/date/confirm",
+    "confirmDate",
+    "Let a region remove the records that are too old by the clock of this node",
+)
+.right(Right::Admin)
+.handled_by(|request| Box::pin(confirm(request)))];
+
+async fn confirm(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let date = request.app.handle.wall_time();
+    let region = RegionAccess::new(request).with_purpose("a confirmation of the date");
+    let mut confirmed = ConfirmedDate::default();
+    confirmed.changed = region.propose(requests::ConfirmDate { known: KnownDate::certain(date) }).await?;
+    confirmed.region = request.options.region.to_string();
+    confirmed.date = rfc3339(date);
+    request.respond(&view, &confirmed)
+}
