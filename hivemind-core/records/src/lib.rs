@@ -57,6 +57,7 @@ pub mod internal {
     pub use crate::region::state::effects_of;
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::region::ages::Ages;
+    pub use crate::region::stopped_copy::{leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend};
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
     pub use crate::repair::digest_exchange::SnapshotSource;

@@ -16,6 +16,7 @@
 //! | `choice` | compares the copies of several hosts |
 //! | `repair` | gets new copies for a voter that has lost a log |
 //! | `log_failures` | continues the groups after a failed write |
+//! | `stored_copy` | decodes the copies of a stopped node |
 //! | `record_files` | decides when a file of records is deleted |
 
 mod choice;
@@ -28,6 +29,7 @@ mod repair;
 mod replicas;
 mod retention;
 mod set_aside;
+pub(crate) mod stored_copy;
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -83,6 +83,11 @@ impl RegionCopies {
         if is_disk_full {
             return Err(RegionRecoveryError::DiskFull);
         }
+        if copy.is_replica
+            && let Some(panic) = host.groups.contents().entry_panic(copy.group, host.keys)
+        {
+            return Err(RegionRecoveryError::Unreadable(panic));
+        }
         let stored = self.set_aside.copies.iter().find(|stored| stored.label.info() == *copy);
         if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(host.keys).map(drop))) {
             return Err(RegionRecoveryError::Unreadable(error.to_string()));

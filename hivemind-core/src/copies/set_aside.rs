@@ -16,6 +16,7 @@ use hivemind_records::store::{Files, ReadError};
 use serde::{Deserialize, Serialize};
 
 use super::choice::CopyInfo;
+use crate::caught_panic::catch_panic;
 use crate::groups::{FrozenCopy, LogEnd, SnapshotError};
 use crate::ids::{Epoch, GroupId};
 use crate::keys::Keys;
@@ -93,16 +94,18 @@ impl SetAsideCopy {
     /// Calls a function with the data.
     ///
     /// # Errors
-    /// [`SnapshotError`]: a newer version wrote the data, or one of its files is damaged.
+    /// [`SnapshotError`]: a newer version wrote the data, one of its files is damaged, or an entry panics.
     pub(super) fn with_data<T>(
         &self,
         files: Option<&Arc<dyn Files>>,
         call: impl FnOnce(&dyn FrozenCopy) -> Result<T, ReadError>,
     ) -> Result<T, SnapshotError> {
-        let called = match &self.place {
-            Place::Log { data, .. } => call(&**data),
-            Place::Slot { data, .. } => call(&*Region::group(self.label.group, "").with_files(files).decode_copy(data)?),
+        let data = match &self.place {
+            Place::Log { data, .. } => data,
+            Place::Slot { data, .. } => &Region::group(self.label.group, "").with_files(files).decode_copy(data)?,
         };
+        let called = catch_panic(|| call(&**data))
+            .map_err(|_| SnapshotError::Inconsistent("one of its entries panics; docs/reference/recovery.md has the way out"))?;
         called.map_err(|_| SnapshotError::Inconsistent("a file of its records is damaged or missing"))
     }
 }

@@ -50,6 +50,16 @@ impl<'a> Contents<'a> {
         Some(RegionCopy { end: replica.wait().log_end(keys)?, has_leader })
     }
 
+    /// Describes the entry at which a region has stopped, or will stop when that is committed.
+    pub(crate) fn entry_panic(self, id: GroupId, keys: &dyn Keys) -> Option<String> {
+        let group = self.groups.get(&id)?;
+        let panic = match &group.failure {
+            Some(failure) => failure.panic.clone(),
+            None => group.replica.wait().coming_panic(keys),
+        };
+        group.describe_entry_panic(&panic?)
+    }
+
     /// The time of the last command in each log, by the clock of the log.
     pub(crate) fn recoverable_times(self, ctx: &Context<'_>) -> impl Iterator<Item = (GroupId, Timestamp)> {
         self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.wait().log_end(ctx.keys)?.time)))

@@ -34,7 +34,7 @@ impl<'a> Failures<'a> {
     /// The error of a group that a panic has stopped.
     pub(crate) fn panic(self) -> Option<&'a str> {
         let mut failures = self.groups.values().filter_map(|group| group.failure.as_ref());
-        let failure = failures.find(|failure| failure.kind == FailureKind::Stopped { has_panicked: true })?;
+        let failure = failures.find(|failure| failure.kind == FailureKind::Stopped && failure.panic.is_some())?;
         Some(&failure.error)
     }
 

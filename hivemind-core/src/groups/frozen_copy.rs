@@ -1,15 +1,17 @@
 //! The data of a replica that does not run any more.
 
-use hivemind_records::GLOBAL;
 use hivemind_records::store::{FileId, ReadError};
+use hivemind_records::{GLOBAL, RegionState};
 
 use super::ReplicatedData;
 use super::channel::Batch;
 use super::replicated_state::{ReplicatedState, files_of_snapshot};
+use crate::caught_panic::catch_panic;
 use crate::frame::STREAM_LIMIT;
 use crate::ids::NodeId;
 use crate::keys::Keys;
-use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::replay::{Replay, StoredLog};
+use crate::raft::{LogEnd, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -45,6 +47,17 @@ pub(crate) fn files_of_copy(bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> 
     files_of_snapshot(GLOBAL, &bytes[decode_tail(bytes)?.1..])
 }
 
+/// Decodes the log of a region, for the backup of a stopped node.
+pub(crate) fn replay_of_log(log: &RecoveredRaftLog) -> Result<Box<dyn Replay>, RecoverError> {
+    Ok(Box::new(StoredLog::<ReplicatedState<RegionState>>::decode(log)?))
+}
+
+/// Like [`replay_of_log`], for an [encoded](FrozenCopy::encode) copy.
+pub(crate) fn replay_of_copy(bytes: &[u8], end: LogEnd) -> Result<Box<dyn Replay>, SnapshotError> {
+    let Frozen { state, tail } = Frozen::<RegionState>::decode(bytes)?;
+    Ok(Box::new(StoredLog::of_commands(state, &tail, end)))
+}
+
 impl<D: ReplicatedData> Frozen<D> {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         let (tail, read) = decode_tail(bytes)?;
@@ -61,8 +74,9 @@ impl<D: ReplicatedData> Frozen<D> {
 
 impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
     fn revision(&self, keys: &dyn Keys) -> u64 {
-        // The tail may need a damaged file.
-        self.apply_tail(self.state.clone(), keys).as_ref().unwrap_or(&self.state).data.last_revision()
+        // The tail may need a damaged file, or have the entry that has stopped the other voters.
+        let applied = catch_panic(|| self.apply_tail(self.state.clone(), keys).ok()).ok().flatten();
+        applied.as_ref().unwrap_or(&self.state).data.last_revision()
     }
 
     fn encode(&self, bytes: &mut Vec<u8>) {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use hivemind_records::GLOBAL;
 use imbl::{OrdMap, OrdSet};
 
 use super::channel::Incoming;
@@ -15,6 +16,7 @@ use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
 use crate::raft::LogLoss;
+use crate::raft::entry_panic::{GroupPanic, way_out};
 use crate::raft::message_validation::is_from_leader;
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
@@ -30,6 +32,7 @@ pub(super) struct Failure {
     pub(super) kind: FailureKind,
     /// The cause, for operators.
     pub(super) error: String,
+    pub(super) panic: Option<GroupPanic>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +45,7 @@ pub(super) enum FailureKind {
         leader_heard_at: Option<Time>,
     },
     /// Any other cause. The group continues at the next start of the node.
-    Stopped { has_panicked: bool },
+    Stopped,
 }
 
 pub(super) struct Group {
@@ -143,12 +146,12 @@ impl Group {
 
     /// Stops the replica until the next start of the node. A group that has failed before keeps its way to continue.
     pub(super) fn fail(&mut self, error: String) {
-        self.fail_as(self.failure_kind().unwrap_or(FailureKind::Stopped { has_panicked: false }), error);
+        self.fail_as(self.failure_kind().unwrap_or(FailureKind::Stopped), error);
     }
 
     pub(super) fn fail_as(&mut self, kind: FailureKind, error: String) {
         self.stop();
-        self.failure = Some(Failure { kind, error });
+        self.failure = Some(Failure { kind, error, panic: None });
     }
 
     pub(super) fn failure_kind(&self) -> Option<FailureKind> {
@@ -208,8 +211,9 @@ impl Group {
     /// If the data has panicked, only this group stops.
     fn notice_panic(&mut self) {
         if let Some(panic) = self.replica.take_panic() {
-            let kind = self.failure_kind().unwrap_or(FailureKind::Stopped { has_panicked: true });
-            self.fail_as(kind, format!("it panicked: {panic}"));
+            let kind = self.failure_kind().unwrap_or(FailureKind::Stopped);
+            self.stop();
+            self.failure = Some(Failure { kind, error: panic.cause(), panic: Some(panic) });
         }
     }
 
@@ -277,10 +281,28 @@ impl Group {
         format!("{} {}", self.replica.status.kind, self.name)
     }
 
+    /// Names the entry of a panic, and the way out. `None` unless this is a region, and an entry is at fault.
+    pub(super) fn describe_entry_panic(&self, panic: &GroupPanic) -> Option<String> {
+        if self.id != GLOBAL && !self.id.is_created_region() {
+            return None;
+        }
+        let index = panic.entry?;
+        // A long problem is cut, so the message comes last.
+        Some(format!(
+            "{} has panicked at entry {index} on this host; {}. If the others work, evict this host, and let it join again. Report this bug: {}",
+            self.title(),
+            way_out(&self.name, index),
+            panic.message
+        ))
+    }
+
     /// Lasting problems on this node, except a lost or failed log. The leader also reports those of the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
         let name = self.title();
-        if let Some(Failure { kind: FailureKind::Stopped { .. }, error }) = &self.failure {
+        if let Some(Failure { kind: FailureKind::Stopped, error, panic }) = &self.failure {
+            if let Some(problem) = panic.as_ref().and_then(|panic| self.describe_entry_panic(panic)) {
+                return vec![problem];
+            }
             let advice =
                 "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];

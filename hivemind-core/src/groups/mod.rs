@@ -62,7 +62,7 @@ pub use self::contents::RegionCopy;
 use self::environment::Environment;
 use self::failures::Failures;
 pub(crate) use self::frozen_copy::FrozenCopy;
-pub(crate) use self::frozen_copy::files_of_copy;
+pub(crate) use self::frozen_copy::{files_of_copy, replay_of_copy, replay_of_log};
 use self::group::{FailureKind, Group};
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
 pub use self::installed_group::InstalledGroup;

@@ -109,7 +109,7 @@ impl<'a> Overview<'a> {
     pub(crate) fn needed_voters(self, cluster_state: &ClusterState, own: NodeId) -> BTreeSet<NodeId> {
         let mut voters = BTreeSet::new();
         for (id, group) in self.groups {
-            if id.is_created_region() || matches!(group.failure_kind(), Some(FailureKind::Stopped { .. })) {
+            if id.is_created_region() || group.failure_kind() == Some(FailureKind::Stopped) {
                 continue;
             }
             match group.replica.status.needed_voters.clone() {

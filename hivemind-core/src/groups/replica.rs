@@ -27,6 +27,8 @@ use crate::node_message::EncodedPeerMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::raft::configuration::Configuration;
 use crate::raft::{LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
+use crate::raft::entry_panic::GroupPanic;
+use crate::raft::{LogEnd, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
@@ -236,6 +238,8 @@ pub(super) trait Replica: Send {
     fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError>;
     /// The end of the log, with the entries that are not known to be committed.
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
+    /// The panic that an entry in the log will cause when it is committed.
+    fn coming_panic(&self, keys: &dyn Keys) -> Option<GroupPanic>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String>;
     /// Encodes the data for a backup. `None` without a copy of the data, or if that differs from those of the other voters.

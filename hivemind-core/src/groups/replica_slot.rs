@@ -27,6 +27,8 @@ use crate::node_message::PeerMessage;
 use crate::raft::{
     DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
 };
+use crate::raft::entry_panic::GroupPanic;
+use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
@@ -378,6 +380,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {
         self.group.as_ref()?.log_tail().end(keys)
+    }
+
+    fn coming_panic(&self, keys: &dyn Keys) -> Option<GroupPanic> {
+        self.group.as_ref()?.log_tail().coming_panic(keys)
     }
 
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {

@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use super::AccessRules;
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
-use crate::caught_panic::catch_panic;
 use crate::context::{Context, Outbox};
 use crate::ids::{BootNonce, GroupId, NodeId};
 use crate::keys::Keys;
+use crate::raft::entry_panic::GroupPanic;
 use crate::rng::Rng;
 use crate::settings::Settings;
 use crate::time::Now;
@@ -51,8 +51,8 @@ pub struct Task {
     start: Option<(Arc<Workplace>, Now, NodeId, BootNonce, Rng)>,
     out: Outbox,
     timers: Timers,
-    /// The text of a panic, which has stopped the replica.
-    panic: Option<String>,
+    /// It has stopped the replica.
+    panic: Option<GroupPanic>,
 }
 
 impl Task {
@@ -88,7 +88,7 @@ impl Task {
     }
 
     fn guard<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
-        let result = catch_panic(|| call(&mut *self.replica));
+        let result = GroupPanic::catch(|| call(&mut *self.replica));
         if result.is_err() {
             self.replica.stop();
         }
@@ -166,8 +166,8 @@ impl LentReplica {
         (self.status, self.waiting_bytes) = (self.wait().status(), 0);
     }
 
-    /// The text of a panic that has stopped the replica since the last call.
-    pub(super) fn take_panic(&mut self) -> Option<String> {
+    /// The panic that has stopped the replica since the last call.
+    pub(super) fn take_panic(&mut self) -> Option<GroupPanic> {
         self.task.get_mut().filter(|_| !self.is_lent)?.panic.take()
     }
 

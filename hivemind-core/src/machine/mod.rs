@@ -67,7 +67,7 @@ mod frames;
 pub(crate) mod health;
 pub(crate) mod interface;
 mod lifecycle;
-mod recovery;
+pub(crate) mod recovery;
 mod requests;
 mod returning_hosts;
 pub(crate) mod routing;

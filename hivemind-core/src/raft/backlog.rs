@@ -16,6 +16,7 @@ use std::collections::{BTreeSet, VecDeque};
 use bytes::Bytes;
 use hivemind_records::store::ReadError;
 
+use super::entry_panic::GroupPanic;
 use super::log_entry::EntryContent;
 use super::{RaftGroup, StateMachine};
 use crate::context::Context;
@@ -192,6 +193,11 @@ impl<S: StateMachine> RaftGroup<S> {
         {
             debug_assert_eq!(index, self.raft.applied_index() + 1, "entries are applied in their order");
             match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(index, &entry, result, ctx)) {
+            let applied = GroupPanic::name_entry(self.id, index, || {
+                self.apply_early_entries(index, result, ctx)?;
+                self.apply_entry(&entry, result, ctx)
+            });
+            match applied {
                 Ok(()) => {
                     self.raft.set_applied_index(index);
                     if let Some(checkpoint) = &mut self.backlog.checkpoint {

@@ -4,9 +4,12 @@
 
 use hivemind_records::store::ReadError;
 
+use super::entry_panic::GroupPanic;
 use super::log_entry::EntryContent;
 use super::raft_node::RaftNode;
+use super::replay::{EntryFault, try_entry};
 use super::{LogEnd, StateMachine};
+use crate::caught_panic::catch_panic;
 use crate::frame::STREAM_LIMIT;
 use crate::keys::Keys;
 use crate::wire::codec;
@@ -20,10 +23,26 @@ pub(crate) struct LogTail<'a, S> {
 
 impl<S: StateMachine> LogTail<'_, S> {
     /// The state after all entries in the log of this node, committed or not. The lost voters may have committed them. `None` for a
-    /// learner that waits for its first snapshot. If the entries need a damaged file, it is the state without them.
+    /// learner that waits for its first snapshot. If the entries need a damaged file, or panic in a region, it is the state without them.
     pub(crate) fn final_state(&self, keys: &dyn Keys) -> Option<S> {
         let state = self.state?;
-        Some(self.apply_to(state.clone(), |_, proposal| proposal, keys).unwrap_or_else(|_| state.clone()))
+        let apply = || self.apply_to(state.clone(), |_, proposal| proposal, keys).ok();
+        // A recovery continues the control plane with this state, so that must have all entries.
+        let applied = if S::HAS_LARGE_STATE { catch_panic(apply).ok().flatten() } else { apply() };
+        applied.or_else(|| Some(state.clone()))
+    }
+
+    /// The panic that will stop the replica when these entries are committed.
+    pub(crate) fn coming_panic(&self, keys: &dyn Keys) -> Option<GroupPanic> {
+        let mut state = self.state?.clone();
+        for (index, entry) in (self.raft.applied_index() + 1..).zip(self.raft.unapplied_entries()) {
+            match try_entry(&mut state, &entry, keys) {
+                Ok(()) => {}
+                Err(EntryFault::Panic(message)) => return Some(GroupPanic { entry: Some(index), message }),
+                Err(EntryFault::Unreadable(_) | EntryFault::Unknown) => break,
+            }
+        }
+        None
     }
 
     /// The end of the log of this node. `None` like [`Self::final_state`].

@@ -176,7 +176,7 @@ pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog)
 /// Index and term before the first usable entry, and the usable entries.
 type UsableEntries = ((u64, u64), Vec<Entry>);
 
-fn usable_entries(position: (u64, u64), stored: &[RaftEntry]) -> Result<UsableEntries, RecoverError> {
+pub(super) fn usable_entries(position: (u64, u64), stored: &[RaftEntry]) -> Result<UsableEntries, RecoverError> {
     let mut entries: Vec<Entry> = Vec::with_capacity(stored.len());
     for record in stored {
         let entry = Entry::parse_from_bytes(&record.bytes).map_err(|_| RecoverError::Entry { index: record.index })?;

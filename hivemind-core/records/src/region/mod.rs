@@ -12,4 +12,5 @@ pub(crate) mod released;
 pub mod replicated_data;
 mod replication;
 pub(crate) mod state;
+pub(crate) mod stopped_copy;
 pub(crate) mod table_copy;

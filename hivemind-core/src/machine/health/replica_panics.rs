@@ -1,6 +1,12 @@
-//! Makes the assertions of replicas count in tests.
+//! Tells operators and tests about the panics of replicas.
 
+use crate::ids::GroupId;
 use crate::machine::Machine;
+
+/// If an entry keeps a region from continuing on this node: which one, and what an operator can do. It waits for the region's worker.
+pub fn entry_panic(machine: &Machine, region: GroupId) -> Option<String> {
+    machine.groups.contents().entry_panic(region, &*machine.keys)
+}
 
 /// Fails a test or a simulation if a replica has panicked. The machine catches such a panic and stops only that group, which would hide
 /// a broken assertion.

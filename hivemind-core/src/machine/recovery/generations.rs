@@ -121,6 +121,10 @@ impl Machine {
         if signed.signature.is_some() && !key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys)) {
             return Err(RecoveryError::WrongKey);
         }
+        // The new generation would lack the records of `global`.
+        if self.groups.contents().entry_panic(GLOBAL, &*self.keys).is_some() {
+            return Err(RecoveryError::GlobalHasStopped);
+        }
         let control = self.control.as_ref().ok_or(RecoveryError::NotAVoter)?;
         let log = control.log_as_sole_voter(signed, &self.absent_members(), &context!(self)).ok_or(RecoveryError::NotAVoter)?;
         // From now on, this node must not write to the log of the former generation.

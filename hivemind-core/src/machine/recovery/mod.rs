@@ -3,6 +3,7 @@
 pub(super) mod backup;
 mod damaged_logs;
 mod generations;
+pub(crate) mod offline_backup;
 pub(super) mod operator_changes;
 pub(super) mod recovery_notice;
 pub(super) mod snapshot_version;

@@ -8,6 +8,7 @@ use axum::response::Response;
 use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable};
 use hivemind_api::model::{ApiErrorKind, BackupOptions};
 use hivemind_core::machine::BackupError;
+use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::backup::BackupStream;
@@ -18,6 +19,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::lists::only_voters_know;
+use super::region_recovery::refuse_entry_panic;
 use crate::api_error::ApiError;
 use crate::body::ChannelBody;
 use crate::operation::{Expert, Method, Operation, Route};
@@ -78,6 +80,9 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
         return Err(bad_body(format!("`ca_passphrase` must have at least {MIN_PASSPHRASE} characters")));
     }
     let view = request.view()?;
+    if copy.is_none() {
+        refuse_entry_panic(request, GLOBAL).await?;
+    }
     request.reserve(MAX_RESERVATION)?;
     let with_ca_key = ca_passphrase.is_some();
     let created = timeout(BACKUP_TIMEOUT, request.app.handle.start_backup(ca_passphrase, copy, saved_files.into_iter().collect())).await;

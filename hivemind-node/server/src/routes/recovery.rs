@@ -20,7 +20,7 @@ use hivemind_services::region_copies::region_plans;
 use tokio::time::{Instant, timeout_at};
 
 use super::changes::{commit, view_for_dry_run};
-use super::region_recovery::all_copies;
+use super::region_recovery::{all_copies, refuse_entry_panic};
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
 use crate::operation::{Operation, Route};
@@ -63,6 +63,7 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
+    refuse_entry_panic(request, GLOBAL).await?;
     let planned = request.app.handle.plan_recovery(0).await.ok_or_else(stopped)?;
     if let (Err(error @ RecoveryError::HasMajority), Some(last)) = (&planned, view.cluster_state.recovery()) {
         let last = RecoveryStatement(last.clone());

@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Region, RegionCopies, RegionCopy, RegionRecoveryBody};
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::ids::NodeName;
+use hivemind_core::ids::{GroupId, NodeName};
+use hivemind_core::internal::entry_panic;
 use hivemind_core::machine::HostCopies;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
@@ -72,6 +73,9 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
 async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, view, handle) = (region_name(request)?, request.view()?, &request.app.handle);
     let RegionRecoveryBody { copy } = request.body()?;
+    if let (Some((group, _)), None) = (view.cluster_state.region(&name), &copy) {
+        refuse_entry_panic(request, group).await?;
+    }
     let (answers, released) = tokio::join!(other_copies(request, &view), copies_of_released_hosts(request, &view, &name));
     let (mut others, silent) = answers?;
     others.extend(released.into_iter().filter(|host| silent.iter().any(|member| member.node == host.node)));
@@ -91,6 +95,14 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
         return Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail));
     };
     request.respond(&view, &created_region(&view, find(request, &view, &name)?.1))
+}
+
+/// Refuses a request that cannot help, because an entry of the region panics. The error has the way out.
+pub(super) async fn refuse_entry_panic(request: &RequestContext, region: GroupId) -> Result<(), ApiError> {
+    match request.app.handle.query(move |machine| entry_panic(machine, region)).await.map_err(|_| stopped())? {
+        Some(problem) => Err(ApiError::new(ApiErrorKind::Conflict, problem)),
+        None => Ok(()),
+    }
 }
 
 /// The copies of this host and of the others, and the members that do not answer.
