@@ -55,16 +55,16 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::groups::health::surveyed_comparisons;
     pub use crate::copies::stored_copy::FoundLog;
+    pub use crate::groups::health::surveyed_comparisons;
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic};
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::source::{Source, SourceState};
+    pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, requested_verifications};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, Verdict};
-    pub use crate::raft::log_loss::{EntryId, LogLoss, changes_voters, lose_entries_above};
-    pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
+    pub use crate::raft::log_loss::{EntryId, LogLoss, changes_voters, lose_entries_above};
     pub use crate::raft::replay::EntryFault;
 }

@@ -51,12 +51,12 @@ pub use state::snapshot::files_of_snapshot;
 pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
+    pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::model::effect_hash::EffectHash;
+    pub use crate::region::ages::Ages;
     pub use crate::region::checksums::{allow_bound_files, assume_intact_files, keys_with_wrong_values};
     pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::state::effects_of;
-    pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
-    pub use crate::region::ages::Ages;
     pub use crate::region::stopped_copy::{leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend};
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};

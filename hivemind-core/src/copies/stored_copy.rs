@@ -31,6 +31,8 @@ pub(crate) struct StoredCopy {
     pub(crate) group: GroupId,
     /// Only a copy that was set aside knows its region.
     pub(crate) region: Option<RegionName>,
+    /// Whether it was set aside because it differed from the copies of the other voters.
+    pub(crate) differs: bool,
     pub(crate) place: String,
     pub(crate) loss: Option<String>,
     pub(crate) replay: Box<dyn Replay>,
@@ -56,7 +58,7 @@ impl FoundLog {
     fn copies_in_slot<C: StateMachine + 'static>(&self, content: &Bytes) -> Option<Vec<StoredCopy>> {
         let (label, data) = decode_slot(content)?;
         let replay = replay_of_copy(&data, label.end).ok()?;
-        let mut copies = vec![StoredCopy { region: label.name().cloned(), ..self.copy(label.group, replay) }];
+        let mut copies = vec![StoredCopy { region: label.name().cloned(), differs: label.differs(), ..self.copy(label.group, replay) }];
         if let Some(state) = label.control.as_ref().and_then(|control| C::decode(control).ok()) {
             let replay = Box::new(StoredLog::of_commands(state, &[], LogEnd::of_backup(label.end.time)));
             copies.push(StoredCopy { id: label.info().id(), ..self.copy(GroupId::CONTROL, replay) });
@@ -70,6 +72,7 @@ impl FoundLog {
             id: format!("{group}-{term}-{index}"),
             group,
             region: None,
+            differs: false,
             place: self.place.clone(),
             loss: self.loss.clone(),
             replay,

@@ -24,11 +24,10 @@ use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::GroupRequest;
 use crate::node_message::PeerMessage;
+use crate::raft::entry_panic::GroupPanic;
 use crate::raft::{
     DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
 };
-use crate::raft::entry_panic::GroupPanic;
-use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;

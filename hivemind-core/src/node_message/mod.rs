@@ -2,8 +2,8 @@
 
 pub(crate) mod batch;
 pub(crate) mod channel;
-pub(crate) mod comparison;
 mod clock;
+pub(crate) mod comparison;
 pub(crate) mod copy_report;
 pub(crate) mod items;
 mod peer;
@@ -13,8 +13,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use self::channel::{Request, Response};
-use self::comparison::ComparisonMessage;
 pub(crate) use self::clock::ClockMessage;
+use self::comparison::ComparisonMessage;
 pub(crate) use self::peer::{EncodedPeerMessage, PeerMessage};
 pub(crate) use self::site::SiteMessage;
 use crate::control_outcome::ControlOutcome;

@@ -192,10 +192,9 @@ impl<S: StateMachine> RaftGroup<S> {
             && let Some((index, entry)) = self.backlog.entries.pop_front()
         {
             debug_assert_eq!(index, self.raft.applied_index() + 1, "entries are applied in their order");
-            match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(index, &entry, result, ctx)) {
             let applied = GroupPanic::name_entry(self.id, index, || {
                 self.apply_early_entries(index, result, ctx)?;
-                self.apply_entry(&entry, result, ctx)
+                self.apply_entry(index, &entry, result, ctx)
             });
             match applied {
                 Ok(()) => {

@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use crate::caught_panic::catch_panic;
 use crate::ids::GroupId;
 
-/// The name of the control plane in `hivemind backup --stop-before`. No region can have it.
+/// The name of the control plane in the option `--stop-before`. No region can have it.
 pub const CONTROL_PLANE_NAME: &str = "@control";
 
 /// A caught panic of a Raft group.

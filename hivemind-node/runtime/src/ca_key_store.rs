@@ -8,7 +8,7 @@ use hivemind_core::ids::Digest256;
 use hivemind_pki::{CertificateAuthority, CertificateFileError};
 
 /// Folder of the current CA, in the data folder.
-const FOLDER: &str = "ca";
+pub(crate) const FOLDER: &str = "ca";
 /// Folder of the next CA, in the folder of the current one.
 const NEXT: &str = "next";
 

@@ -49,6 +49,8 @@ pub use state_machine::{Replicated, StateMachine, StateMachineError};
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
+    pub use crate::backup::sealed_text::MIN_PASSPHRASE;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 
     /// The member that a node was at the end of its last run. Its first view may be newer.

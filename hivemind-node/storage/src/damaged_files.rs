@@ -10,9 +10,9 @@ use super::error::OpenError;
 use super::raft_folders::RaftFolders;
 use super::{data_folder, record_files};
 
-const FOLDER: &str = "damaged";
+pub(super) const FOLDER: &str = "damaged";
 /// The file next to a damaged log that names the lost entries.
-const LOST: &str = "lost";
+pub(super) const LOST: &str = "lost";
 
 /// Moves those of `paths` that exist, in their order, to a new folder below `damaged`. `why` describes the damage.
 ///

@@ -36,6 +36,7 @@ mod setup_marker;
 mod slot_files;
 mod snapshot_files;
 mod start_reserve;
+mod stopped_folder;
 mod stored_entry;
 #[cfg(test)]
 mod tests;
@@ -77,6 +78,7 @@ pub mod internal {
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
     pub use crate::log_check::LogCheck;
     pub use crate::start_reserve::keep_start_reserve;
+    pub use crate::stopped_folder::{StoppedFolder, StoppedFolderError};
 
     /// The budget of the data folder. It has no limit without one.
     pub fn disk_budget(storage: &crate::Storage) -> DiskBudget {

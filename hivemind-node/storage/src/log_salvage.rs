@@ -43,11 +43,7 @@ pub(super) fn salvage(
     newest_snapshot: &dyn Fn(LogOwner, GroupId) -> Option<SnapshotId>,
     owner: LogOwner,
 ) -> Result<BTreeMap<GroupId, SalvagedGroup>, LogError> {
-    let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
-    let receipt = Receipt::read(dir).map_err(failed)?;
-    let expected = receipt.groups.iter().map(|(&group, summary)| (group, Expected::certain(summary.clone()))).collect();
-    let mut log = Salvage { owner, expected, remains: BTreeMap::new(), holes: 0, has_hole_after_receipt: false };
-    scan(dir, &receipt, |piece| log.add(&piece)).map_err(failed)?;
+    let mut log = Salvage::read(dir, owner)?;
     let mut groups = BTreeMap::new();
     for (group, mut expected) in log.expected {
         expected.summary.snapshot_id = expected.summary.snapshot_id.max(newest_snapshot(owner, group));
@@ -57,6 +53,16 @@ pub(super) fn salvage(
         }
     }
     Ok(groups)
+}
+
+/// Reads what continues one snapshot of a group, which need not be its newest. `None` if the log does not know the group.
+pub(super) fn salvage_after(dir: &Path, owner: LogOwner, group: GroupId, snapshot: SnapshotId) -> Result<Option<SalvagedGroup>, LogError> {
+    let mut log = Salvage::read(dir, owner)?;
+    let Some(mut expected) = log.expected.remove(&group) else { return Ok(None) };
+    // The log should reach at least as far as the snapshot that it names.
+    let named = expected.summary.snapshot_id.replace(snapshot).map(|SnapshotId { index, term }| EntryId { term, index });
+    expected.summary.last_entry = expected.summary.last_entry.max(named);
+    Ok(Some(log.remains.remove(&group).unwrap_or_default().into_group(expected)))
 }
 
 /// The member that the log in `dir` names.
@@ -92,6 +98,15 @@ struct Salvage {
 }
 
 impl Salvage {
+    fn read(dir: &Path, owner: LogOwner) -> Result<Self, LogError> {
+        let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+        let receipt = Receipt::read(dir).map_err(failed)?;
+        let expected = receipt.groups.iter().map(|(&group, summary)| (group, Expected::certain(summary.clone()))).collect();
+        let mut log = Salvage { owner, expected, remains: BTreeMap::new(), holes: 0, has_hole_after_receipt: false };
+        scan(dir, &receipt, |piece| log.add(&piece)).map_err(failed)?;
+        Ok(log)
+    }
+
     fn add(&mut self, piece: &Piece<'_>) {
         let Some(items) = piece.record.and_then(|record| self.own_items(record)) else { return self.add_hole(piece) };
         for (group, item) in items {

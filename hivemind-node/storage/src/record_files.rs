@@ -109,7 +109,7 @@ fn nanoseconds(time: SystemTime) -> u64 {
     time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
 }
 
-fn parse_name(name: &str) -> Option<FileId> {
+pub(super) fn parse_name(name: &str) -> Option<FileId> {
     let (digest, bytes) = name.split_once('-').filter(|(digest, _)| digest.len() == 64)?;
     let digest = (0..32).map(|place| u8::from_str_radix(digest.get(2 * place..2 * place + 2)?, 16).ok()).collect::<Option<Vec<u8>>>()?;
     Some(FileId { digest: Digest256(digest.try_into().ok()?), bytes: bytes.parse().ok()? })

@@ -16,7 +16,7 @@ use super::error::{OpenError, WriteError};
 pub(super) const COPIES: &str = "set-aside";
 pub(super) const LABELS: &str = "regions";
 
-fn path(folder: &Path, slot: GroupId) -> PathBuf {
+pub(super) fn path(folder: &Path, slot: GroupId) -> PathBuf {
     match slot.slot_number().filter(|_| slot != GroupId::REGION_LABELS) {
         Some(number) => folder.join(COPIES).join(number.to_string()),
         None => folder.join(LABELS),

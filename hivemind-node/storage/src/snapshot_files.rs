@@ -119,8 +119,14 @@ impl SnapshotFiles {
 /// # Errors
 /// [`LogError`]. A file of a newer version is not damaged.
 pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, LogError> {
+    let (of_file, snapshot) = read_with_owner(found)?;
+    Ok((of_file == owner).then_some(snapshot))
+}
+
+/// Like [`read`], for the snapshot of any member.
+pub(super) fn read_with_owner(found: &SnapshotFile) -> Result<(LogOwner, RaftSnapshot), LogError> {
     let failed = |source| LogError::Io { path: found.path.clone(), source };
-    decode(&fs::read(&found.path).map_err(failed)?.into(), found, owner).map_err(|error| match error {
+    decode(&fs::read(&found.path).map_err(failed)?.into(), found).map_err(|error| match error {
         FileFormatError::Version(_) => failed(io::Error::other(error)),
         _ => LogError::Damaged { file: found.path.clone(), why: error.to_string() },
     })
@@ -135,14 +141,14 @@ pub(super) fn is_intact(mut file: fs::File, owner: LogOwner, id: SnapshotId) -> 
     Ok(has_header && checksummed_file::has_right_checksum(beginning.as_slice().chain(file))?)
 }
 
-fn decode(file: &Bytes, found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, FileFormatError> {
+fn decode(file: &Bytes, found: &SnapshotFile) -> Result<(LogOwner, RaftSnapshot), FileFormatError> {
     let body = checksummed_file::decode_file(FileKind::Snapshot, file)?;
     let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
     if header.id != found.id {
         return Err(FileFormatError::Content);
     }
     let bytes = file.slice_ref(&body[header_length..]);
-    Ok((header.owner == owner).then_some(RaftSnapshot { index: header.id.index, term: header.id.term, bytes }))
+    Ok((header.owner, RaftSnapshot { index: header.id.index, term: header.id.term, bytes }))
 }
 
 /// The state in the body of a snapshot file, or in its beginning.

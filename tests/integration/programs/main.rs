@@ -43,6 +43,7 @@ mod many_readers;
 mod membership;
 mod metrics;
 mod near_first;
+mod offline_backup;
 mod problems;
 mod protection;
 mod purge;

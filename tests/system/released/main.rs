@@ -8,6 +8,7 @@ mod certificates;
 mod checksums;
 mod from_96024b3;
 mod newer_versions;
+mod offline_backups;
 mod release;
 mod since_a46b41d6;
 mod since_f1457315;

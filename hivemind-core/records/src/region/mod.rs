@@ -1,7 +1,7 @@
 //! A region as a node sees it: one public type, and the traits by which a Raft group drives it.
 
-pub(crate) mod checksums;
 pub(crate) mod ages;
+pub(crate) mod checksums;
 pub(crate) mod file_backed;
 #[cfg(any(test, feature = "testing"))]
 pub mod fuzzing;

@@ -7,8 +7,8 @@ use std::ops::Deref;
 use hivemind_types::time::Timestamp;
 
 use super::revisions::Revisions;
-use crate::model::effect_hash::EffectHash;
 use crate::model::clock_jumps::ClockJumps;
+use crate::model::effect_hash::EffectHash;
 use crate::model::{EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName, Subject};
 use crate::request::error::Fault;
 use crate::request::{Refusal, Rules};
@@ -51,8 +51,16 @@ impl Streams {
     pub(super) fn new(by_name: StreamMap, revisions: Revisions, rules: Rules) -> Option<Self> {
         let bytes = by_name.values().map(Stream::bytes).try_fold(0, u64::checked_add)?;
         let consumer_bytes = by_name.values().map(Stream::consumer_bytes).sum();
-        Some(Streams { by_name, revisions, rules, bytes, consumer_bytes, changes: Vec::new(), effects: 0 })
-        Some(Streams { by_name, revisions, rules, clock_jumps: ClockJumps::default(), bytes, consumer_bytes, changes: Vec::new() })
+        Some(Streams {
+            by_name,
+            revisions,
+            rules,
+            clock_jumps: ClockJumps::default(),
+            bytes,
+            consumer_bytes,
+            changes: Vec::new(),
+            effects: 0,
+        })
     }
 
     /// One empty stream, under the first rules.
@@ -60,7 +68,6 @@ impl Streams {
         let revisions = Revisions { last: stream.last, skipped: Vec::new() };
         let mut by_name = StreamMap::default();
         by_name.insert(name, stream);
-        Streams { by_name, revisions, rules: Rules::First, bytes: 0, consumer_bytes: 0, changes: Vec::new(), effects: 0 }
         Streams {
             by_name,
             revisions,
@@ -69,6 +76,7 @@ impl Streams {
             bytes: 0,
             consumer_bytes: 0,
             changes: Vec::new(),
+            effects: 0,
         }
     }
 

@@ -58,6 +58,7 @@ impl Stream {
             oldest_time: _,
             // These follow from the rest, or last for one command.
             caught_up: _,
+            clock_jumps: _,
             written: _,
             written_effects: _,
             chunk: _,

@@ -33,8 +33,8 @@ use self::lifetimes::Lifetimes;
 use self::record_chunk::RecordChunk;
 use self::record_map::Records;
 use self::stored::{Newest, StoredRecord};
-use crate::model::effect_hash::EffectHash;
 use crate::model::clock_jumps::ClockJumps;
+use crate::model::effect_hash::EffectHash;
 use crate::model::{
     Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record, Revision, RevisionSet, StreamConfig,
     StreamName, StreamStatus, Subject, SubjectFilter,

@@ -124,6 +124,8 @@ impl OfflineBackup {
         let is_chosen = |copy: &StoredCopy| self.choice.copy.as_ref() == Some(&copy.id);
         if copies.iter().any(is_chosen) {
             copies.retain(is_chosen);
+            // The copy in use can have the same id as one that was just set aside, and needs no selection.
+            copies.sort_by_key(|copy| !copy.differs);
         }
         copies.sort_by_key(|copy| Reverse((copy.group, copy.replay.end())));
         copies
@@ -150,6 +152,11 @@ impl OfflineBackup {
 
         if let Some(loss) = &copy.loss {
             self.missing.push(format!("the log of {name} is damaged, so the backup lacks {loss}"));
+        }
+        // A mended copy has a snapshot after the entry at which it was set aside.
+        if copies.iter().any(|other| other.differs && other.group == copy.group && other.replay.end().index >= *copy.replay.range().start())
+        {
+            self.missing.push(format!("the copy of {name} may differ from those of the majority; prefer the folder of another voter"));
         }
         if copy.group < group {
             self.missing.push(format!("the copy of {name} is from before its last recovery, so the backup lacks all changes since then"));

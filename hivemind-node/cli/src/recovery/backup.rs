@@ -9,14 +9,17 @@ use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::machine::Backup;
 use hivemind_core::wire::feature::RECORDS_3;
+use hivemind_core::wire::region::RegionName;
+use hivemind_records::GLOBAL;
 use hivemind_runtime::backup::BackupFile;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
-use super::backup_download::print_backup;
+use super::backup_download::{Source, print_backup};
 use super::backup_encryption::EncryptionArgs;
 use super::backup_series::{path_in_series, surplus};
 use super::backup_summary::{VerifyArgs, missing_regions, regions, report_regions_on_ships, verify, warn_of_losses};
+use super::offline_backup::{OfflineArgs, OfflineSource};
 use super::partial_backup::PartialBackup;
 use crate::connection::client::ApiClient;
 use crate::connection::server_address::ServerArgs;
@@ -57,7 +60,7 @@ struct CreateArgs {
     /// Replace the file if it exists
     #[arg(long)]
     force: bool,
-    /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time
+    /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time. With --data-dir: any copy
     #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
     copy: Option<String>,
     /// Create FILE.CLUSTER.TIME, verify it, and then delete older files of that form, so that this many remain
@@ -65,12 +68,18 @@ struct CreateArgs {
     keep: Option<u16>,
     #[command(flatten)]
     encryption: EncryptionArgs,
+    #[command(flatten)]
+    offline: OfflineArgs,
 }
 
 impl CreateArgs {
-    fn options(&self, printer: &Printer) -> Result<BackupOptions, CliError> {
+    fn source(&self, server: &ServerArgs, printer: &Printer) -> Result<Source, CliError> {
         let passphrase = self.with_ca_key.then(|| read_passphrase(self.passphrase_file.as_deref(), true, printer));
-        Ok(BackupOptions { ca_passphrase: passphrase.transpose()?, copy: self.copy.clone(), saved_files: Vec::new() })
+        let options = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: self.copy.clone(), saved_files: Vec::new() };
+        if self.offline.is_given() {
+            return Ok(Source::Folders(Box::new(OfflineSource::read(&self.offline, options, printer)?)));
+        }
+        Ok(Source::Node(Box::new(ApiClient::new(server, printer)?), options))
     }
 }
 
@@ -81,20 +90,38 @@ struct Findings {
     regions_on_ships: Vec<String>,
     /// The regions that it should have, but does not.
     missing: Vec<String>,
+    /// What was damaged in data folders, or left out.
+    warnings: Vec<String>,
 }
 
 impl Findings {
     /// Also tells the user about lost records and ships.
-    fn report(file: &BackupFile, client: &ApiClient, printer: &Printer) -> Result<Self, CliError> {
+    fn report(file: &BackupFile, source: &Source, printer: &Printer) -> Result<Self, CliError> {
         let backup = &file.backup;
         debug_assert!(backup.snapshots.contains_key(&GroupId::CONTROL));
-        let decoded = backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+        let decoded = backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("the new backup is unusable: {error}")))?;
         let state = decoded.cluster_state();
+        let mut missing = missing_regions(backup, state);
+        let mut warnings = Vec::new();
+        match source {
+            // A copy of `global` is set aside without the other regions.
+            Source::Node(_, options) if options.copy.is_some() => missing.clear(),
+            Source::Node(..) => {}
+            Source::Folders(folders) => {
+                warnings.clone_from(&folders.warnings);
+                if folders.needs_global && !backup.snapshots.contains_key(&GLOBAL) {
+                    missing.insert(0, RegionName::GLOBAL.to_owned());
+                }
+            }
+        }
+        // Without the feature, a node counts nothing as lost, and decoding a region may take much memory.
+        let may_have_losses = state.has_feature(RECORDS_3) || matches!(source, Source::Folders(_));
         Ok(Findings {
             cluster: state.cluster(),
-            has_losses: report_losses(backup, state, printer),
+            has_losses: may_have_losses && report_losses(backup, state, printer),
             regions_on_ships: report_regions_on_ships(backup, state, printer),
-            missing: missing_regions(backup, state),
+            missing,
+            warnings,
         })
     }
 }
@@ -109,11 +136,13 @@ struct SavedBackup {
     encrypted: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     regions_on_ships: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 pub(crate) async fn run(server: &ServerArgs, args: &BackupArgs, printer: &Printer) -> Result<(), CliError> {
     match &args.subcommand {
-        None => create(&ApiClient::new(server, printer)?, &args.create, printer).await,
+        None => create(server, &args.create, printer).await,
         Some(BackupSubcommand::Verify(verified)) if args.create == CreateArgs::default() => verify(verified, printer),
         Some(BackupSubcommand::Verify(_)) => {
             Err(CliError::Usage("the arguments before `verify` are for a new backup; run `hivemind backup verify FILE`".to_owned()))
@@ -121,11 +150,12 @@ pub(crate) async fn run(server: &ServerArgs, args: &BackupArgs, printer: &Printe
     }
 }
 
-async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
+async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
     let path = args.file.as_deref().expect("the parser requires a file or a subcommand");
     if is_standard_output(path) {
-        return print(client, args, printer).await;
+        return print(server, args, printer).await;
     }
+    args.offline.check_target(path)?;
     if args.keep.is_none() {
         check_missing(path, args.force)?;
     } else if path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
@@ -140,18 +170,18 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
     }
     let encryptor = args.encryption.encryptor(printer)?;
     let encrypted = encryptor.is_some();
-    let options = args.options(printer)?;
+    let mut source = args.source(server, printer)?;
     let mut partial = PartialBackup::open(path)?;
     let backup = match encryptor {
-        Some(encryptor) => partial.download_encrypted(client, options, encryptor).await?,
-        None => partial.download(client, options, printer).await?,
+        Some(encryptor) => partial.download_encrypted(&mut source, encryptor).await?,
+        None => partial.download(&mut source, printer).await?,
     };
-    let Findings { cluster, has_losses, regions_on_ships, missing } = Findings::report(&backup, client, printer)?;
-    if !missing.is_empty() && args.copy.is_none() {
+    let Findings { cluster, has_losses, regions_on_ships, missing, warnings } = Findings::report(&backup, &source, printer)?;
+    if !missing.is_empty() {
         // An earlier backup may have the last copy of these regions.
         let incomplete = path.with_added_extension("incomplete");
         partial.save_as(&incomplete)?;
-        return Err(lacks_regions(&missing, &incomplete.display().to_string()));
+        return Err(lacks_regions(&source, &missing, &incomplete.display().to_string()));
     }
     let in_series = args.keep.map(|_| path_in_series(path, cluster, backup.created));
     let path = in_series.as_deref().unwrap_or(path);
@@ -159,11 +189,11 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         partial.verify()?;
     }
     check_missing(path, args.force)?;
-    if has_losses {
+    if has_losses || !warnings.is_empty() {
         keep_former(path, printer)?;
     }
     let bytes = partial.save_as(path)?;
-    confirm_saved(client, args, printer).await;
+    confirm_saved(&source, printer).await;
     let saved = SavedBackup {
         file: path.display().to_string(),
         bytes,
@@ -171,6 +201,7 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         has_ca_key: backup.ca_key.is_some(),
         encrypted,
         regions_on_ships,
+        warnings,
     };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
     note_safekeeping(saved.has_ca_key, encrypted, printer);
@@ -183,7 +214,7 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
 }
 
 /// Writes the backup to standard output, which then has nothing else.
-async fn print(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
+async fn print(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
     if args.keep.is_some() || printer.json {
         return Err(CliError::Usage("--keep and --json need a file; pass its name in place of standard output".to_owned()));
     }
@@ -192,28 +223,37 @@ async fn print(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Resu
     }
     let encryptor = args.encryption.encryptor(printer)?;
     let encrypted = encryptor.is_some();
-    let backup = print_backup(client, args.options(printer)?, encryptor).await?;
-    let Findings { missing, .. } = Findings::report(&backup, client, printer)?;
-    if !missing.is_empty() && args.copy.is_none() {
-        return Err(lacks_regions(&missing, "the output"));
+    let mut source = args.source(server, printer)?;
+    let backup = print_backup(&mut source, encryptor).await?;
+    let Findings { missing, .. } = Findings::report(&backup, &source, printer)?;
+    if !missing.is_empty() {
+        return Err(lacks_regions(&source, &missing, "the output"));
     }
-    confirm_saved(client, args, printer).await;
+    confirm_saved(&source, printer).await;
     printer.note("wrote the state of the cluster to standard output");
     note_safekeeping(backup.ca_key.is_some(), encrypted, printer);
     Ok(())
 }
 
-fn lacks_regions(missing: &[String], place: &str) -> CliError {
+fn lacks_regions(source: &Source, missing: &[String], place: &str) -> CliError {
+    if matches!(source, Source::Folders(_)) {
+        return CliError::Refused(format!(
+            "no readable copy of the regions {} was found; add the data folder of one of their voters with --data-dir. Everything else is \
+             in {place}, which you can restore",
+            missing.join(", ")
+        ));
+    }
     CliError::Refused(format!(
         "the regions {} have no majority, or their voters do not answer or are repairing their copies; see \
-         `hivemind region show NAME`, and run this command again. Everything else is in {place}",
+         `hivemind region show NAME`, and run this command again. If `hivemind problems` names an entry that panics, stop these voters, \
+         and read their data folders with --data-dir. Everything else is in {place}",
         missing.join(", ")
     ))
 }
 
 /// Lets the metrics show the time of the backup.
-async fn confirm_saved(client: &ApiClient, args: &CreateArgs, printer: &Printer) {
-    if args.copy.is_none()
+async fn confirm_saved(source: &Source, printer: &Printer) {
+    if let Source::Node(client, BackupOptions { copy: None, .. }) = source
         && let Err(error) = client.post::<IgnoredAny>("/api/v1/backup/saved", &()).await
     {
         printer.note(&format!("the backup is complete, but the metrics may not show it: {}", error.message().unwrap_or_default()));
@@ -238,10 +278,6 @@ fn delete_older(new: &Path, keep: u16, printer: &Printer) -> Result<(), CliError
 
 /// Names the records that a backup lacks because no voter can read them. Returns whether there are any.
 fn report_losses(backup: &Backup, state: &ClusterState, printer: &Printer) -> bool {
-    // Without the feature, nothing counts as lost, and decoding a region may take much memory.
-    if !state.has_feature(RECORDS_3) {
-        return false;
-    }
     let mut has_losses = false;
     for (group, name) in regions(state) {
         let Some(region) = backup.region(group) else { continue };

@@ -1,13 +1,15 @@
-//! Receives a backup from a node, and checks it on the way.
+//! Receives a backup from a node or from data folders, and checks it on the way.
 
+use std::fmt::Display;
 use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use age::Encryptor;
 use hivemind_api::model::BackupOptions;
-use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
+use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, BackupStream};
 
+use super::offline_backup::OfflineSource;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::WholeOutput;
@@ -16,8 +18,13 @@ use crate::terminal::progress::ProgressLine;
 /// The maximum number of saved files that a request names. Its body may have 1 MiB.
 const MAX_SAVED_FILES: usize = 10_000;
 
+/// Where a backup comes from.
+pub(super) enum Source {
+    Node(Box<ApiClient>, BackupOptions),
+    Folders(Box<OfflineSource>),
+}
+
 pub(super) struct Download<'a> {
-    pub(super) client: &'a ApiClient,
     /// It has seen the parts of an earlier attempt. The node does not send these again.
     pub(super) scanner: &'a mut BackupScanner,
     /// Whether the next attempt can use the parts of this one.
@@ -26,12 +33,32 @@ pub(super) struct Download<'a> {
 
 impl Download<'_> {
     /// Passes what is missing to `write`, and returns the head of the backup.
-    pub(super) async fn run(
+    pub(super) async fn run(self, source: &mut Source, write: impl FnMut(&[u8]) -> Result<(), CliError>) -> Result<BackupFile, CliError> {
+        match source {
+            Source::Node(client, options) => self.receive(client, options.clone(), write).await,
+            Source::Folders(folders) => self.copy(&mut folders.stream, write).await,
+        }
+    }
+
+    async fn copy(self, stream: &mut BackupStream, mut write: impl FnMut(&[u8]) -> Result<(), CliError>) -> Result<BackupFile, CliError> {
+        let failed = |error: &dyn Display| CliError::Refused(format!("cannot complete the backup: {error}; run this command again"));
+        let _progress = ProgressLine::changing(|| "saving the records".to_owned());
+        let mut next = Some(std::mem::take(&mut stream.head));
+        while let Some(chunk) = next {
+            write(&chunk)?;
+            self.scanner.add(&chunk).map_err(|error| failed(&error))?;
+            next = stream.next_chunk().await.map_err(|error| failed(&error))?;
+        }
+        self.scanner.finish().map_err(|error| failed(&error))
+    }
+
+    async fn receive(
         self,
+        client: &ApiClient,
         options: BackupOptions,
         mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
     ) -> Result<BackupFile, CliError> {
-        let Download { client, scanner, can_continue } = self;
+        let Download { scanner, can_continue } = self;
         let saved_files = scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
         let mut response = client.download("/api/v1/backup", &BackupOptions { saved_files, ..options }).await?;
         let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
@@ -56,14 +83,14 @@ impl Download<'_> {
 }
 
 /// Writes a backup to standard output, without a file on this machine.
-pub(super) async fn print_backup(client: &ApiClient, options: BackupOptions, encryptor: Option<Encryptor>) -> Result<BackupFile, CliError> {
+pub(super) async fn print_backup(source: &mut Source, encryptor: Option<Encryptor>) -> Result<BackupFile, CliError> {
     let unwritable = |error: io::Error| CliError::Refused(format!("cannot write to standard output: {error}; the backup is incomplete"));
-    let download = Download { client, scanner: &mut BackupScanner::default(), can_continue: false };
+    let download = Download { scanner: &mut BackupScanner::default(), can_continue: false };
     let Some(encryptor) = encryptor else {
-        return download.run(options, |chunk| WholeOutput.write_all(chunk).map_err(unwritable)).await;
+        return download.run(source, |chunk| WholeOutput.write_all(chunk).map_err(unwritable)).await;
     };
     let mut output = encryptor.wrap_output(WholeOutput).map_err(unwritable)?;
-    let head = download.run(options, |chunk| output.write_all(chunk).map_err(unwritable)).await?;
+    let head = download.run(source, |chunk| output.write_all(chunk).map_err(unwritable)).await?;
     output.finish().map_err(unwritable)?;
     Ok(head)
 }

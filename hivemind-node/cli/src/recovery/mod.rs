@@ -8,6 +8,8 @@ mod backup_series;
 mod backup_summary;
 pub(crate) mod confirm_date;
 mod lost_hosts;
+mod offline_backup;
+mod offline_files;
 mod partial_backup;
 pub(crate) mod recover;
 pub(crate) mod region_copies;

@@ -9,16 +9,14 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use age::Encryptor;
-use hivemind_api::model::BackupOptions;
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 
-use super::backup_download::Download;
+use super::backup_download::{Download, Source};
 use super::backup_encryption::is_encrypted;
 use super::backup_reader::{CHUNK_BYTES, scan};
-use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -99,12 +97,16 @@ impl PartialBackup {
     }
 
     /// Appends what is missing, and checks it.
-    pub(super) async fn download(&mut self, client: &ApiClient, options: BackupOptions, printer: &Printer) -> Result<BackupFile, CliError> {
+    pub(super) async fn download(&mut self, source: &mut Source, printer: &Printer) -> Result<BackupFile, CliError> {
+        // Only a node leaves out what an earlier attempt has saved.
+        if matches!(source, Source::Folders(_)) {
+            self.clear()?;
+        }
         if !self.scanner.files().is_empty() {
             printer.note(&format!("continuing after the {} MiB in {}", self.scanner.rewind() >> 20, self.path.display()));
         }
         let mut output = self.file.try_clone().map_err(|error| unwritable(&self.path, &error))?;
-        let head = self.receive(client, options, &mut output).await?;
+        let head = self.receive(source, &mut output).await?;
         // The parts of an earlier attempt can have records that were removed since.
         if self.scanner.head_place().start > 0 {
             keep_only(&self.file, self.scanner.head_place(), &self.scanner.file_places(&head))
@@ -114,30 +116,25 @@ impl PartialBackup {
     }
 
     /// Replaces the parts of an earlier attempt with a whole encrypted backup, and checks it.
-    pub(super) async fn download_encrypted(
-        &mut self,
-        client: &ApiClient,
-        options: BackupOptions,
-        encryptor: Encryptor,
-    ) -> Result<BackupFile, CliError> {
+    pub(super) async fn download_encrypted(&mut self, source: &mut Source, encryptor: Encryptor) -> Result<BackupFile, CliError> {
         self.is_encrypted = true;
-        self.scanner = BackupScanner::default();
-        let begin = || {
-            let mut output = self.file.try_clone()?;
-            output.set_len(0)?;
-            output.rewind()?;
-            encryptor.wrap_output(HashingWriter { output, hasher: Hasher::default() })
-        };
+        self.clear()?;
+        let begin = || encryptor.wrap_output(HashingWriter { output: self.file.try_clone()?, hasher: Hasher::default() });
         let mut output = begin().map_err(|error| unwritable(&self.path, &error))?;
-        let head = self.receive(client, options, &mut output).await?;
+        let head = self.receive(source, &mut output).await?;
         let finished = output.finish().map_err(|error| unwritable(&self.path, &error))?;
         self.written = Some(finished.hasher.digest());
         Ok(head)
     }
 
-    async fn receive(&mut self, client: &ApiClient, options: BackupOptions, output: &mut impl Write) -> Result<BackupFile, CliError> {
-        let download = Download { client, scanner: &mut self.scanner, can_continue: !self.is_encrypted };
-        download.run(options, |chunk| output.write_all(chunk).map_err(|error| unwritable(&self.path, &error))).await
+    fn clear(&mut self) -> Result<(), CliError> {
+        self.scanner = BackupScanner::default();
+        self.file.set_len(0).and_then(|()| self.file.rewind()).map_err(|error| unwritable(&self.path, &error))
+    }
+
+    async fn receive(&mut self, source: &mut Source, output: &mut impl Write) -> Result<BackupFile, CliError> {
+        let download = Download { scanner: &mut self.scanner, can_continue: !self.is_encrypted };
+        download.run(source, |chunk| output.write_all(chunk).map_err(|error| unwritable(&self.path, &error))).await
     }
 
     /// Reads the complete file from the disk again, and checks each byte.

@@ -3,9 +3,10 @@
 //! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded `Header`, followed by one snapshot for each
 //! Raft group. If the snapshots name files of records, these follow: see `scanner.rs`.
 
+pub(crate) mod offline;
 mod restored_voter;
 mod scanner;
-mod sealed_text;
+pub(crate) mod sealed_text;
 mod stream;
 
 use bytes::Bytes;

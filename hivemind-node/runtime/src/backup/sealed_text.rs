@@ -9,6 +9,9 @@ use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::{Deserialize, Serialize};
 
+/// The minimum length of a passphrase, in characters.
+pub const MIN_PASSPHRASE: usize = 12;
+
 /// The iterations of PBKDF2-HMAC-SHA256 that OWASP recommends since 2023. They take about a fifth of a second.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(600_000).expect("not zero");
 /// A file with more iterations is not decrypted: it would only use up CPU time.

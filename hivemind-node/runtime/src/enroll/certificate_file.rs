@@ -16,7 +16,7 @@ use hivemind_atomic_file as atomic_file;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateFileError, NodeIdentity, certificate_key, certificate_pem, is_self_signed};
 
-const FILE: &str = "certificate.pem";
+pub(crate) const FILE: &str = "certificate.pem";
 const VOTERS_FILE: &str = "first-voters";
 /// An empty file that exists if the host was admitted by an ephemeral join token.
 const EPHEMERAL_FILE: &str = "ephemeral";

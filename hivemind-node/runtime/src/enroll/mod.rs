@@ -37,8 +37,8 @@ use rustls::pki_types::CertificateDer;
 
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
+pub(crate) use certificate_file::{FILE as CERTIFICATE_FILE, load_token_site, remove_certificate, save_ephemeral, save_token_site};
 pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate, save_certificate};
-pub(crate) use certificate_file::{load_token_site, remove_certificate, save_ephemeral, save_token_site};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
 use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};

@@ -12,6 +12,7 @@ use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::backup::BackupStream;
+use hivemind_runtime::internal::MIN_PASSPHRASE;
 use hivemind_runtime::{NodeBackupError, ReadError, StartBackupError};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -26,9 +27,6 @@ use crate::operation::{Expert, Method, Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::response_budget::{MAX_RESERVATION, Reservation, SMALL_RESPONSE};
-
-/// The minimum length of a passphrase, in characters.
-const MIN_PASSPHRASE: usize = 12;
 
 /// Before the first byte, this voter and those of other regions read all files that have removed records.
 const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);

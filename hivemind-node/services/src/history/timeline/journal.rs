@@ -113,13 +113,9 @@ impl Journal {
 
     fn write(&self, file: &mut JournalFile, now: Timestamp, budget: &DiskBudget) -> io::Result<()> {
         let lines = |entries: &[Arc<TimelineEntry>]| -> io::Result<String> {
-            let recent = entries.iter().filter(|entry| is_recent(entry, now));
-            let lines = recent.map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect::<io::Result<String>>()?;
+            let lines = entries.iter().map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect::<io::Result<String>>()?;
             budget.check(DiskUse::Timeline, lines.len() as u64)?;
             Ok(lines)
-    fn write(&self, file: &mut JournalFile, now: Timestamp) -> io::Result<()> {
-        let lines = |entries: &[Arc<TimelineEntry>]| -> serde_json::Result<String> {
-            entries.iter().map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect()
         };
         let mut saved = file.saved;
         let new = self.added_after(&mut saved);
@@ -202,7 +198,7 @@ mod tests {
         let path = folder.path().join(JOURNAL_FILE);
         let journal = Journal::open(path.clone());
         add(&journal, (0..=40).map(|day| day * MAX_GAP_MS));
-        journal.save(Timestamp(400 * MAX_GAP_MS)).unwrap();
+        journal.save(Timestamp(400 * MAX_GAP_MS), &DiskBudget::default()).unwrap();
         assert!(times(&Journal::open(path), 0).into_iter().eq((11..=40).rev().map(|day| day * MAX_GAP_MS)));
     }
 
