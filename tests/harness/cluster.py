@@ -50,6 +50,35 @@ class Cluster(Sandbox):
         counts = [sum(copy["state"] == "current" for copy in group["copies"]) for group in groups]
         return counts == [len(self.voters)] * 2
 
+    def verify(self) -> str:
+        """Lets the voters compare their copies of the region `global` now. It raises an error unless all are equal."""
+        return self.founder.hivemind("region", "verify", "global", "--json", timeout=3600)
+
+    def has_equal_copies(self) -> bool:
+        return self.is_healthy() and bool(self.verify()) and self.is_healthy()
+
+    def write_to_logs(self) -> None:
+        """Adds an entry to the log of the control plane, and one to that of the region `global`."""
+        self.token_for(self.founder)
+        until(lambda: self.founder.hivemind("kv", "set", "news", "none", "--json"))
+
+    def region_leader(self) -> Node:
+        """That of the region `global`."""
+        return until(lambda: next((voter for voter in self.voters if voter.metric("region_leader", "global")), None))
+
+    def region_follower(self) -> Node:
+        leader = self.region_leader()
+        return next(voter for voter in reversed(self.voters) if voter is not leader)
+
+    def make_region_leader(self, voter: Node) -> None:
+        def leads() -> bool:
+            if self.region_leader() is voter:
+                return True
+            voter.hivemind("leader", "transfer", "--region", "global", voter.name)
+            return False
+
+        until(leads)
+
 
 @contextlib.contextmanager
 def three_voters() -> Iterator[Cluster]:

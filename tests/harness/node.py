@@ -3,14 +3,17 @@
 import contextlib
 import json
 import os
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from .disk import Disk
 from .dns_client import lookup
 from .http_client import send
 from .network import Namespace, free_port
 from .programs import Program, Sandbox, run
+from .waiting import until
 
 PROGRAMS = Path(os.environ["HIVEMIND_PROGRAMS"]).absolute()
 
@@ -46,6 +49,7 @@ class Node:
         self.folder = sandbox.folder / name
         self.config = self.folder / "node.toml"
         self.data = self.folder / "data"
+        self.disk = Disk(self.data)
         self.socket = self.data / "hivemind.sock"
         self.host_files = self.folder / "hosts.d"
         self.host_files.mkdir(parents=True)
@@ -58,6 +62,8 @@ class Node:
         self.admission_options: list[str] = []
         #: Further options of only `init` or `join`.
         self.own_options: list[str] = []
+        #: Further variables for the next start of the daemon.
+        self.daemon_environment: dict[str, str] = {}
 
     def entered(self) -> contextlib.AbstractContextManager[None]:
         """Sockets and processes that are created in this context have the network of the node."""
@@ -89,10 +95,25 @@ class Node:
 
     def start(self) -> None:
         with self.entered():
-            self.program = self._sandbox.spawn(self.name, *self.command())
+            self.program = self._sandbox.spawn(self.name, *self.command(), env=os.environ | self.daemon_environment)
 
     def kill(self) -> None:
         self.program.kill()
+
+    def stop(self) -> None:
+        self.program.process.terminate()
+        self.program.process.wait(60)
+
+    @contextlib.contextmanager
+    def stopped(self, is_crash: bool = False) -> Iterator[None]:
+        if is_crash:
+            self.kill()
+        else:
+            self.stop()
+        try:
+            yield
+        finally:
+            self.start()
 
     def publish(self, file: str, text: str) -> None:
         (self.host_files / f"{file}.toml").write_text(text)
@@ -118,14 +139,28 @@ class Node:
         batch = [{"subject": subject, "text": text} for subject, text in records]
         self.request("POST", f"/api/v1/streams/{stream}/records", {"records": batch})
 
-    def texts(self, stream: str) -> list[str]:
-        """The texts of all records, in their order."""
-        texts = []
+    def records(self, stream: str) -> Iterator[Any]:
+        """All of them, in their order."""
         page = self.api(f"streams/{stream}/records?limit=1000&from=start")
         while page["records"]:
-            texts += [record["text"] for record in page["records"]]
+            yield from page["records"]
             page = self.api(f"streams/{stream}/records?limit=1000&from={page['next']}")
-        return texts
+
+    def texts(self, stream: str) -> list[str]:
+        return [record["text"] for record in self.records(stream)]
+
+    def keys(self, prefix: str) -> Iterator[Any]:
+        """The records of these keys, all as they were at one revision."""
+        first = self.api(f"kv?prefix={prefix}")
+        page = first
+        yield from page["records"]
+        while page.get("next"):
+            page = self.api(f"kv?prefix={prefix}&revision={first['revision']}&after={page['next']}")
+            yield from page["records"]
+
+    def catch_up(self) -> None:
+        """Waits until a voter has applied all that the control plane and the region `global` have acknowledged."""
+        until(lambda: self.api("members?consistency=linearizable") and self.api("kv?limit=1"))
 
     def metric(self, name: str, *labels: str) -> float:
         """The sum of the samples that have all these values of labels."""
