@@ -10,6 +10,7 @@ from pathlib import Path
 
 from harness import PROGRAMS
 
+from .bank import branch
 from .company import Company
 from .judges import violations
 from .layout import COMPANY
@@ -47,8 +48,10 @@ def drill(plan: list[Round], selection: str, logs: Path) -> int:
         print(f"{len(company.machines)} daemons run; 0 s is {time.strftime('%H:%M:%S', time.gmtime())} UTC in their logs")
         trial = Trial(company, show=partial(print, flush=True))
         trial.run(plan)
+        trial.close_bank()
         trial.wait_for_problems_to_end()
     print(summary(trial.record.requests))
+    print(branch.summary(trial.record.ledger.tasks))
     found = violations(trial.record)
     if not found:
         print("passed: the events have cost no more than they state")

@@ -2,6 +2,7 @@
 
 import itertools
 import shutil
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -9,6 +10,8 @@ from harness import PROGRAMS, Cluster, Router, run, until
 from harness.links import Internet, Shape, Uplink
 
 from .application import Application
+from .bank.head_office import HeadOffice
+from .bank.ledger import Ledger
 from .layout import Host, Instance, Layout, Service, Site, Source
 from .machine import Machine
 from .office import Office
@@ -18,9 +21,14 @@ from .works import through_nginx
 AT_SEA = Shape(round_trip=0.2, bits_per_second=2_000_000)
 #: The label of the credential for rollouts.
 DEPLOYER = "deployer"
+#: The size of the disk of each voter.
+DISK_BYTES = 4 << 30
 
 
 class Company(Cluster):
+    #: It exists after `open_bank`.
+    bank: HeadOffice
+
     def __init__(self, layout: Layout) -> None:
         super().__init__()
         # Real machines do not share a disk. Here, one slow sync would stall all daemons at once.
@@ -38,6 +46,8 @@ class Company(Cluster):
         for host in self.layout.hosts.values():
             machine = Machine(self, self.layout, host, self.routers[host.site].add_machine())
             machine.settings["commands.allow"] = f"shellcommand={public_key}"
+            if host.is_voter:
+                machine.disk.mount(self, DISK_BYTES)
             self.machines[host] = machine
 
         self.bootstrap([self.machines[host] for host in self.layout.voters])
@@ -80,6 +90,13 @@ class Company(Cluster):
         )
         office.start_resolver(self)
         return office
+
+    def open_bank(self, ledger: Ledger, now: Callable[[], float]) -> None:
+        """Each data centre gets a branch, whose programs use the plain hosts there."""
+        plain = [machine for host, machine in self.machines.items() if not host.is_voter]
+        nodes = {site: [machine for machine in plain if machine.host.site == site] for site in self.routers if not site.is_ship}
+        self.bank = HeadOffice(self, nodes, ledger, now)
+        self.bank.open()
 
     def install(self, machine: Machine) -> None:
         """Joins an empty machine, and starts and publishes its applications."""

@@ -2,8 +2,9 @@
 
 from collections.abc import Callable
 
-from .layout import Instance, Site
-from .record import Cost, Loss, Record, Span
+from .layout import Host, Instance, Site
+from .record import Cost, Loss, LostVoter, Record
+from .span import Span
 
 #: The seconds for which unbound keeps an answer: its time to live, and the rest of that second.
 CACHED = 6
@@ -37,6 +38,12 @@ class Costs:
         self.absence_of([instance for instance in instances if not instance.outlives_silence])
         # An instance can leave twice: while enough others are heard, and later until it has a fresh result.
         self.reloads_for([instance for instance in instances if instance.outlives_silence] * 2)
+
+    def votes_of(self, hosts: list[Host], site: Site | None = None) -> None:
+        """The voters among these do not count for the rest of the round, for all users or for those in one site."""
+        span = Span(self._now())
+        self._open.append(span)
+        self._record.lost_voters.extend([LostVoter(host, span, site) for host in hosts if host.is_voter])
 
     def reloads_for(self, instances: list[Instance]) -> None:
         """Each of these may leave nginx once, and return."""

@@ -6,8 +6,10 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from http import HTTPStatus
 
+from .bank import judges as bank
 from .layout import Service
-from .record import Loss, Note, Problem, Record, Request, Span
+from .record import Loss, Note, Problem, Record, Request
+from .span import Span
 
 #: An outage of this many seconds must be a problem.
 LASTING = 20
@@ -61,6 +63,13 @@ JUDGES: list[Callable[[Record], Iterator[Note]]] = [
     no_problem_is_left,
     reloads_are_bounded,
     commands_and_repairs_work,
+    bank.keys_and_locks_go_on,
+    bank.reads_are_whole_and_current,
+    bank.the_lock_has_one_holder,
+    bank.the_consumer_gets_each_order,
+    bank.acknowledged_data_is_there_once,
+    bank.voters_have_equal_copies,
+    bank.each_backup_restores,
 ]
 
 

@@ -68,7 +68,8 @@ class Instance:
 
 
 class Layout:
-    def __init__(self, hosts: list[Host], services: list[Service]) -> None:
+    def __init__(self, hosts: list[Host], services: list[Service], has_bank: bool = False) -> None:
+        self.has_bank = has_bank
         self.hosts = {host.name: host for host in hosts}
         self.services = {service.name: service for service in services}
         self.sites = {host.site.name: host.site for host in hosts}
@@ -136,4 +137,5 @@ COMPANY = Layout(
         Service("blogs", 8085, ("spot1", "spot2"), "*.example.org"),
         Service("engine", 8086, ("ship1", "ship2")),
     ],
+    has_bank=True,
 )

@@ -22,6 +22,8 @@ FIXED = [
     "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25",
     "service-daemons-killed:web:12+application-crashes:blogs@spot1:16+link-cut:aurora:12",
     "udp-dropped:all:18",
+    "block-damaged:follower,misplaced,records:15",
+    "backup:voter3:5",
 ]
 
 
@@ -67,7 +69,7 @@ def _parse_event(layout: Layout, text: str) -> Event:
         case [kind, subject, seconds] if kind in kinds and seconds.isdecimal():
             subjects = kinds[kind].subjects(layout)
             if subject not in subjects:
-                raise argparse.ArgumentTypeError(f"{kind} cannot happen to `{subject}`; choose one of {', '.join(subjects)}")
+                raise argparse.ArgumentTypeError(f"{kind} cannot happen to `{subject}`; choose one of {' '.join(subjects)}")
             return kinds[kind](layout, subject, int(seconds))
     raise argparse.ArgumentTypeError(f"`{text}` is not an event; write KIND:SUBJECT:SECONDS with one of {', '.join(kinds)}")
 

@@ -1,19 +1,11 @@
 """What a trial has seen, and what its events may cost. Times are seconds since the start of the trial."""
 
-import math
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
-from .layout import Instance, Layout, Service, Site
-
-
-@dataclass
-class Span:
-    start: float
-    end: float = math.inf
-
-    def overlaps(self, other: "Span") -> bool:
-        return self.start <= other.end and other.start <= self.end
+from .bank.ledger import Ledger
+from .layout import Host, Instance, Layout, Service, Site
+from .span import Span
 
 
 @dataclass(frozen=True)
@@ -61,6 +53,16 @@ class Cost:
 
 
 @dataclass(frozen=True)
+class LostVoter:
+    """Keys and locks may fail only while that holds for a majority."""
+
+    voter: Host
+    span: Span
+    #: It is lost only for the users in this site. `None` means all.
+    site: Site | None = None
+
+
+@dataclass(frozen=True)
 class Problem:
     member: str
     kind: str
@@ -101,6 +103,8 @@ class Record:
     timeline: list[Note] = field(default_factory=list)
     requests: list[Request] = field(default_factory=list)
     costs: list[Cost] = field(default_factory=list)
+    lost_voters: list[LostVoter] = field(default_factory=list)
+    ledger: Ledger = field(default_factory=Ledger)
     reloads: list[Reloads] = field(default_factory=list)
     problem_lists: list[ProblemList] = field(default_factory=list)
     #: One for each site, after the last round.

@@ -5,12 +5,21 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from . import judges
+from .bank import judges as bank
+from .bank.ledger import ACCOUNTS, ACK_TIMEOUT, KEYS, ORDERS, RECEIPTS, Copy, Delivery, Entry, Hold, Reading, Reply, Task, Write
 from .costs import CACHED, NOTICED, Costs
 from .layout import BERGEN, COMPANY, OSLO, Instance
-from .record import Note, Outcome, Problem, ProblemList, Record, Reloads, Request, Span
+from .record import Note, Outcome, Problem, ProblemList, Record, Reloads, Request
+from .span import Span
 
 DENIED = Outcome("no address (NXDOMAIN)")
 FULL_DISK = Problem("dns1", "disk_full", "the disk is almost full")
+
+ORDER = Entry(ORDERS, "first", "oslo")
+RECEIPT = Entry(KEYS, f"{RECEIPTS}first", f"{ACCOUNTS[0]} {ACCOUNTS[1]} 5")
+#: The data of the bank in each story, by revisions.
+DATA = {1: ORDER, 2: RECEIPT, 3: Entry(KEYS, ACCOUNTS[0], "-5"), 4: Entry(KEYS, ACCOUNTS[1], "5")}
+FAILED_TRANSFER = Task(Span(101, 121), "transfers", OSLO, "no quorum")
 
 
 def instances_on(host: str) -> list[Instance]:
@@ -27,6 +36,19 @@ class Story:
     def __init__(self) -> None:
         self.record = Record(COMPANY, final_problem_lists=[ProblemList(Span(200, 200), OSLO, [])])
         self.costs = Costs(self.record, lambda: 100)
+        self.ledger = self.record.ledger
+        self.ledger.writes = [Write(entry, Span(10, 11), Reply.ACKNOWLEDGED) for entry in (ORDER, RECEIPT)]
+        self.ledger.readings = [Reading(Span(20, 21), total=0, revision=4)]
+        self.ledger.holds = [Hold(Span(20, 21), token=7)]
+        self.ledger.deliveries = [Delivery(ORDER.subject, Span(20, 21))]
+        self.ledger.final_copies = [Copy(voter.name, 200, dict(DATA)) for voter in COMPANY.voters]
+
+    def renumber_order(self) -> None:
+        entries = self.ledger.final_copies[0].entries
+        entries[5] = entries.pop(1)
+
+    def violated(self) -> list[object]:
+        return [judge for judge in judges.JUDGES if list(judge(self.record))]
 
     def request(self, service: str, outcome: Outcome, time: float = 101) -> None:
         self.record.requests.append(Request(Span(time, time), "requests", OSLO, COMPANY.services[service], outcome))
@@ -50,6 +72,13 @@ FAULTS: dict[object, Callable[[Story], None]] = {
     judges.no_problem_is_left: lambda story: story.record.final_problem_lists[0].problems.append(FULL_DISK),
     judges.reloads_are_bounded: lambda story: story.record.reloads.append(Reloads(100, "proxy1", count=3, allowed=2)),
     judges.commands_and_repairs_work: lambda story: story.record.errors.append(Note(100, "status 1")),
+    bank.keys_and_locks_go_on: lambda story: story.ledger.tasks.append(FAILED_TRANSFER),
+    bank.reads_are_whole_and_current: lambda story: story.ledger.readings.append(Reading(Span(30, 31), total=5, revision=4)),
+    bank.the_lock_has_one_holder: lambda story: story.ledger.holds.append(Hold(Span(20.5, 22), token=8)),
+    bank.the_consumer_gets_each_order: lambda story: story.ledger.deliveries.clear(),
+    bank.acknowledged_data_is_there_once: lambda story: story.ledger.copies.append(Copy("voter1", 100, {})),
+    bank.voters_have_equal_copies: Story.renumber_order,
+    bank.each_backup_restores: lambda story: story.ledger.backups.append(Copy("restored", 0, {}, "status 1")),
 }
 
 
@@ -57,7 +86,7 @@ FAULTS: dict[object, Callable[[Story], None]] = {
 def test_each_judge_finds_a_fault_that_no_other_one_finds(judge: Callable[[Record], Iterator[Note]]) -> None:
     story = Story()
     FAULTS[judge](story)
-    assert [other for other in judges.JUDGES if list(other(story.record))] == [judge]
+    assert story.violated() == [judge]
 
 
 def test_a_crash_costs_only_the_requests_to_it_until_it_is_noticed() -> None:
@@ -105,3 +134,73 @@ def test_a_problem_counts_only_during_the_outage(seen_at: float, counts: bool) -
     story = Story()
     story.outage(Problem("voter1", "role", "the service `pay` has no healthy instance"), seen_at)
     assert (not judges.violations(story.record)) == counts
+
+
+def test_keys_may_fail_only_while_their_site_lacks_a_majority() -> None:
+    story = Story()
+    story.ledger.tasks.append(FAILED_TRANSFER)
+    story.costs.votes_of(COMPANY.voters, BERGEN)
+    story.costs.votes_of([COMPANY.voters[0], COMPANY.voters[0], COMPANY.hosts["app1"]])
+    assert story.violated() == [bank.keys_and_locks_go_on]
+    story.costs.votes_of([COMPANY.voters[1]])
+    story.costs.end_round()
+    assert not story.violated()
+    story.ledger.tasks.append(Task(Span(101 + CACHED, 130), "locks", OSLO, "no quorum"))
+    assert story.violated() == [bank.keys_and_locks_go_on]
+
+
+WRONG_DATA = {
+    "a lost transfer": {1: ORDER},
+    "half a transfer": {1: ORDER, 2: RECEIPT, 3: DATA[3]},
+    "a repeated transfer": DATA | {3: Entry(KEYS, ACCOUNTS[0], "-10"), 4: Entry(KEYS, ACCOUNTS[1], "10")},
+    "a repeated order": DATA | {5: ORDER},
+    "a changed value": DATA | {2: Entry(KEYS, RECEIPT.subject, "noise")},
+    "an invented order": DATA | {5: Entry(ORDERS, "second", "oslo")},
+}
+
+
+@pytest.mark.parametrize("fault", WRONG_DATA)
+def test_wrong_data_is_found_although_all_copies_agree(fault: str) -> None:
+    story = Story()
+    story.ledger.final_copies = [Copy(voter.name, 200, WRONG_DATA[fault]) for voter in COMPANY.voters]
+    story.ledger.backups = [Copy("restored", 100, WRONG_DATA[fault])]
+    assert story.violated() == [bank.acknowledged_data_is_there_once, bank.each_backup_restores]
+
+
+@pytest.mark.parametrize("reply", Reply)
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_only_a_write_without_a_reply_may_have_either_outcome(reply: Reply, is_stored: bool) -> None:
+    story = Story()
+    story.ledger.writes[1].reply = reply
+    story.ledger.final_copies = [Copy(voter.name, 200, DATA if is_stored else {1: ORDER}) for voter in COMPANY.voters]
+    assert bool(story.violated()) == (reply is (Reply.REFUSED if is_stored else Reply.ACKNOWLEDGED))
+
+
+def test_a_backup_need_not_have_later_writes() -> None:
+    story = Story()
+    story.ledger.backups.append(Copy("restored", 10.5, {}))
+    assert not story.violated()
+
+
+def test_a_read_may_be_older_only_than_a_concurrent_one() -> None:
+    story = Story()
+    story.ledger.readings.append(Reading(Span(20.5, 30), total=0, revision=0))
+    assert not story.violated()
+    story.ledger.readings.append(Reading(Span(22, 30), total=0, revision=0))
+    assert story.violated() == [bank.reads_are_whole_and_current]
+
+
+def test_each_holder_needs_a_higher_token() -> None:
+    story = Story()
+    story.ledger.holds.append(Hold(Span(30, 31), token=8))
+    assert not story.violated()
+    story.ledger.holds.append(Hold(Span(40, 41), token=8))
+    assert story.violated() == [bank.the_lock_has_one_holder]
+
+
+def test_an_order_may_come_again_unless_it_was_done_in_time() -> None:
+    story = Story()
+    story.ledger.deliveries.append(Delivery(ORDER.subject, Span(50, 51)))
+    assert story.violated() == [bank.the_consumer_gets_each_order]
+    story.ledger.deliveries[0].span.end += ACK_TIMEOUT
+    assert not story.violated()

@@ -15,11 +15,13 @@ from .costs import Costs
 from .events.event import Event
 from .layout import Site
 from .plan import Round
-from .record import Note, ProblemList, Record, Reloads, Span
+from .record import Note, ProblemList, Record, Reloads
+from .span import Span
 from .users import Users
 
 # All in seconds.
 BETWEEN_REQUESTS = 0.7
+BETWEEN_TASKS = 2
 BETWEEN_PROBLEM_LISTS = 3
 #: The next event of a round meets a cluster that is still reacting to the previous one.
 BETWEEN_EVENTS = 2
@@ -40,12 +42,22 @@ class Trial:
         with self._users:
             for office in self._company.offices:
                 self._users.repeat(office, partial(self._watch_problems, office.site), BETWEEN_PROBLEM_LISTS)
+            if self._company.layout.has_bank:
+                self._open_bank()
             try:
                 for events in plan:
                     self._play(events)
             except TimeoutError as error:
                 # The costs of further events would assume a whole company.
                 self.record.errors.append(Note(self._now(), f"the company is not whole again: {error}"))
+
+    def close_bank(self) -> None:
+        """Reads the copies of all voters. Hivemind's own comparison must agree."""
+        self._company.bank.close()
+        try:
+            self._company.verify()
+        except (OSError, AssertionError, subprocess.SubprocessError) as error:
+            self.record.errors.append(Note(self._now(), str(error).strip()))
 
     def wait_for_problems_to_end(self) -> None:
         def have_ended() -> bool:
@@ -55,6 +67,12 @@ class Trial:
         # A judge reports those that are left.
         with contextlib.suppress(TimeoutError):
             until(have_ended, RECOVERY_LIMIT)
+
+    def _open_bank(self) -> None:
+        self._company.open_bank(self.record.ledger, self._now)
+        for office in self._company.offices:
+            for work in self._company.bank.works_in(office.site):
+                self._users.repeat(office, work, BETWEEN_TASKS)
 
     def _play(self, events: Round) -> None:
         costs = Costs(self.record, self._now)

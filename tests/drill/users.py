@@ -10,7 +10,8 @@ from typing import Self
 
 from .layout import Service
 from .office import Office
-from .record import Note, Record, Request, Span
+from .record import Note, Record, Request
+from .span import Span
 from .works import WORKS, Work
 
 MAX_THREADS = 1000

@@ -4,7 +4,8 @@ from .applications import ApplicationCrashes, ApplicationFlaps, MachineDies
 from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart, ServiceDaemonsKilled, VotersLost
 from .event import Event
 from .network import LinkCut, UdpDropped
-from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
+from .operations import Backup, BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
+from .voters import BlockDamaged, ClockJumps, DiskFills, LogEndLost
 
 EVENTS: list[type[Event]] = [
     DaemonKilled,
@@ -23,4 +24,9 @@ EVENTS: list[type[Event]] = [
     BrokenRollout,
     HostReplaced,
     Rotation,
+    Backup,
+    BlockDamaged,
+    LogEndLost,
+    DiskFills,
+    ClockJumps,
 ]

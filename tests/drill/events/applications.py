@@ -95,6 +95,7 @@ class MachineDies(HostEvent):
 
     def happen(self, company: Company, costs: Costs) -> None:
         costs.failure_of(self.layout.instances_on(self.host))
+        costs.votes_of([self.host])
         with dead(company.machines[self.host]):
             self.last()
         boot(company.machines[self.host])

@@ -20,6 +20,7 @@ class DaemonsKilled(Event):
 
     def happen(self, company: Company, costs: Costs) -> None:
         costs.silence_of(self.layout.instances_on(*self.victims()))
+        costs.votes_of(self.victims())
         for host in self.victims():
             company.machines[host].kill()
         self.last()
@@ -62,6 +63,7 @@ class DaemonPaused(HostEvent):
 
     def happen(self, company: Company, costs: Costs) -> None:
         costs.silence_of(self.layout.instances_on(self.host))
+        costs.votes_of([self.host])
         with paused(company.machines[self.host].program.process):
             self.last()
 

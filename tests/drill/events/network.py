@@ -21,6 +21,7 @@ class UdpDropped(Event):
 
     def happen(self, company: Company, costs: Costs) -> None:
         costs.silence_of(self.layout.instances)
+        costs.votes_of(self.layout.voters)
         with without_udp([machine.network for machine in company.machines.values()], Ports().peer):
             self.last()
 
@@ -50,7 +51,9 @@ class LinkCut(Event):
         hosts = self.layout.hosts_for(self.site)
         sides = {host.site for host in hosts}
         for side in sides:
-            costs.failure_of(self.layout.instances_on(*(host for host in hosts if host.site != side)), side)
+            beyond = [host for host in hosts if host.site != side]
+            costs.failure_of(self.layout.instances_on(*beyond), side)
+            costs.votes_of(beyond, side)
         with cut_off(company.routers[self.site]):
             self.last()
             # Resolvers reach the DNS server of the other side again before that one hears their side.

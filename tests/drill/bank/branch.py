@@ -1,0 +1,124 @@
+"""What the programs of the bank do all the time, in each data centre."""
+
+import random
+import time
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass
+from http import HTTPStatus
+
+from harness import until
+
+from ..layout import Site
+from ..span import Span
+from .client import PATIENCE, Client
+from .ledger import ACCOUNTS, KEYS, ORDERS, RECEIPTS, Delivery, Entry, Hold, Ledger, Reading, Reply, Task, Write
+
+CONSUMER = f"/api/v1/streams/{ORDERS}/consumers/billing"
+LOCK = "/srv/closing/leader"
+# In seconds.
+LOCK_LIFETIME = 5
+LOCK_HELD = 0.5
+
+
+@dataclass(frozen=True)
+class Branch:
+    site: Site
+    ledger: Ledger
+    now: Callable[[], float]
+
+    def do(self, work: "Work", client: Client) -> None:
+        start = self.now()
+        failure = ""
+        try:
+            work.do(self, client)
+        except (TimeoutError, AssertionError) as error:
+            failure = repr(error)
+        self.ledger.tasks.append(Task(Span(start, self.now()), work.name, self.site, failure))
+
+    def transfer(self, client: Client) -> None:
+        """Moves an amount between two accounts, unless another branch has changed one of them meanwhile."""
+        start = self.now()
+        records = client.send("GET", "/api/v1/kv?prefix=bank/accounts/").json()["records"]
+        balances = {record["subject"]: int(record["text"]) for record in records}
+        revisions = {record["subject"]: record["revision"] for record in records}
+        self.ledger.readings.append(Reading(Span(start, self.now()), sum(balances.values()), max(revisions.values(), default=0)))
+
+        payer, payee = random.sample(ACCOUNTS, 2)
+        amount = random.randint(1, 1000)
+        receipt = Entry(KEYS, RECEIPTS + uuid.uuid4().hex, f"{payer} {payee} {amount}")
+        steps = [{"action": "set", "key": receipt.subject, "value": receipt.value}]
+        for account, change in ((payer, -amount), (payee, amount)):
+            steps.append({"action": "check", "key": account, "revision": revisions.get(account, 0)})
+            steps.append({"action": "set", "key": account, "value": str(balances.get(account, 0) + change)})
+        self._write(client, receipt, "/api/v1/transactions", {"steps": steps})
+
+    def hold_lock(self, client: Client) -> None:
+        def acquire() -> Hold:
+            # The lifetime counts from the moment before the request.
+            end = self.now() + LOCK_LIFETIME
+            token = client.send("POST", f"{LOCK}?ttl={LOCK_LIFETIME}s&wait=2s", {"name": self.site.name}).json()["token"]
+            return Hold(Span(self.now(), end), token)
+
+        # The other branch may have lost its link while it held the lock.
+        hold = until(acquire, PATIENCE + LOCK_LIFETIME)
+        expiry = hold.span.end
+        time.sleep(LOCK_HELD)
+        hold.span.end = min(expiry, self.now())
+        # A late answer can bring a lock that has ended already.
+        if hold.span.start < hold.span.end:
+            self.ledger.holds.append(hold)
+        answer = client.send("DELETE", LOCK, headers={"If-Match": f'"{hold.token}"'})
+        assert answer.status < 300 or self.now() > expiry, f"the lock has ended before its lifetime: {answer}"
+
+    def order(self, client: Client) -> None:
+        self.append(client, Entry(ORDERS, uuid.uuid4().hex, self.site.name))
+
+    def consume(self, client: Client) -> None:
+        """The branches share one consumer."""
+        start = self.now()
+        reader = {"reader": self.site.name}
+        records = client.send("POST", f"{CONSUMER}/fetch", {**reader, "max": 100}).json()["records"]
+        span = Span(start)
+        self.ledger.deliveries.extend([Delivery(record["subject"], span) for record in records])
+        if records:
+            client.send("POST", f"{CONSUMER}/fetch", {**reader, "max": 0, "done": [record["revision"] for record in records]}).json()
+            span.end = self.now()
+
+    def append(self, client: Client, entry: Entry) -> None:
+        self._write(client, entry, f"/api/v1/streams/{entry.stream}/records/{entry.subject}", entry.value.encode())
+
+    def _write(self, client: Client, entry: Entry, path: str, body: object) -> None:
+        write = Write(entry, Span(self.now()))
+        self.ledger.writes.append(write)
+        answer = client.send("POST", path, body)
+        assert answer.status in (HTTPStatus.OK, HTTPStatus.PRECONDITION_FAILED), answer
+        write.span.end = self.now()
+        write.reply = Reply.ACKNOWLEDGED if answer.status == HTTPStatus.OK else Reply.REFUSED
+
+
+@dataclass(frozen=True)
+class Work:
+    #: Also the label of its credential.
+    name: str
+    do: Callable[[Branch, Client], None]
+    #: The only one of its credential.
+    grant: str
+
+
+BILLING = Work("fetches", Branch.consume, f"write global/{ORDERS}")
+WORKS = [
+    Work("transfers", Branch.transfer, f"write global/{KEYS}/bank"),
+    Work("locks", Branch.hold_lock, "write global/registry"),
+    Work("orders", Branch.order, f"write global/{ORDERS}"),
+    BILLING,
+]
+
+
+def summary(tasks: list[Task]) -> str:
+    """Counts the failures of each work, also those that an event may cost."""
+    parts = []
+    for work in WORKS:
+        errors = [task.error for task in tasks if task.work == work.name]
+        parts.append(f"{sum(map(bool, errors))} of {len(errors)} {work.name}")
+    return ", ".join(parts) + " have failed"
