@@ -1,61 +1,33 @@
-"""Measures what damage, an absence and background work cost. The exit status is 1 if a figure is beyond its limit.
+"""Measures what damage, an absence, comparing and background work cost. The exit status is 1 if a figure is beyond its limit.
 
-It takes about 10 minutes, 7 GB in the folder for temporary files, and 3 GB of memory.
+It takes about 25 minutes, 7 GB in the folder for temporary files, and 3 GB of memory. The row `churn` runs only if you name it.
 """
 
-import contextlib
+import argparse
 import hashlib
 import os
 import random
 import sys
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import Cluster, CommandError, Node, run, three_voters, wait_until
-from harness.report import Figure, Figures, report_rows
+from blocks import blocks, nightly_backup
+from comparing import bugs, rate, verify
+from drill.plan import parse_duration
+from filling import BATCH, MB, create, fill, fill_megabytes, value
+from harness import Cluster, Node, three_voters, wait_until
+from harness.disk import Files
+from harness.report import Figure, Figures, caught, report
+from memory import churn, long_keys
 from writer import Writer
-
-MB = 1_000_000
-BATCH = 1_000
-
-
-def value(number: int, size: int) -> str:
-    return hashlib.shake_128(str(number).encode()).hexdigest(size // 2)
-
-
-def fill(voter: Node, stream: str, numbers: range, size: int, keys: int = sys.maxsize) -> None:
-    """Writes a record for each number. Their subjects are in no order."""
-    count = min(BATCH, 250_000 // size)
-
-    def write(first: int) -> None:
-        batch = range(first, min(first + count, numbers.stop))
-        voter.write(stream, [(f"k{number % keys * 2_654_435_761 % 2**32:08x}", value(number, size)) for number in batch])
-
-    with ThreadPoolExecutor(3) as pool:
-        list(pool.map(write, numbers[::count]))
-
-
-def create(voter: Node, stream: str, is_table: bool) -> None:
-    voter.request("PUT", f"/api/v1/streams/{stream}", {"table": is_table})
 
 
 def flip(path: Path) -> None:
     with open(path, "r+b") as file:
         offset = random.randrange(path.stat().st_size)
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 1 << random.randrange(8)]), offset)
-
-
-def nightly_backup(voter: Node) -> None:
-    """Stands for the daily check, which finds the damage too."""
-    with contextlib.suppress(CommandError):
-        voter.hivemind("backup", "--force", voter.folder / "backup", timeout=600)
-    for path in voter.folder.glob("backup*"):
-        path.unlink()
-
-
-def files(voter: Node) -> list[Path]:
-    return [path for path in (voter.data / "records").iterdir() if path.suffix != ".tmp"]
 
 
 def is_damaged(path: Path) -> bool:
@@ -75,7 +47,7 @@ def bits() -> Figures:
             fill(voters[0], stream, range(records), 256)
         time.sleep(3)
         with Writer(voters[0]) as writer:
-            paths = [random.choice(files(voters[number % 3])) for number in range(100)]
+            paths = [random.choice(voters[number % 3].disk.paths(Files.RECORDS)) for number in range(100)]
             for path in paths:
                 flip(path)
             nightly_backup(voters[0])
@@ -88,19 +60,15 @@ def bits() -> Figures:
 def large() -> Figures:
     with Cluster() as cluster:
         first, second, last = (Node(cluster, name) for name in ("v1", "v2", "v3"))
-        last.data.mkdir()
-        run("mount", "-t", "tmpfs", "-o", "size=8g,mode=700", "disk", last.data)
-        cluster.callback(run, "umount", last.data)
+        last.disk.mount(cluster, 8_000 * MB)
         cluster.bootstrap([first, second, last])
-        create(first, "log", False)
-        fill(first, "kv", range(500_000), 1_000)
-        fill(first, "log", range(375_000), 4_000, keys=100)
+        fill_megabytes(first, 2_000)
         time.sleep(3)
         wait_until("all have caught up", lambda: cluster.is_healthy())
-        size = sum(path.stat().st_size for path in files(last)) // MB
+        size = sum(path.stat().st_size for path in last.disk.paths(Files.RECORDS)) // MB
         with Writer(first) as writer:
             before = last.metric("transport_bytes_total", "received")
-            path = max(files(last), key=lambda path: path.stat().st_size)
+            path = max(last.disk.paths(Files.RECORDS), key=lambda path: path.stat().st_size)
             flip(path)
             nightly_backup(last)
             wait_until("the file is whole", lambda: not is_damaged(path) and cluster.is_healthy())
@@ -108,8 +76,7 @@ def large() -> Figures:
         yield f"one bit in {size} MB: {received:.2f} MB received, with the writes; the longest took {writer.longest:.2f} s", received <= 64
 
         last.kill()
-        disk = os.statvfs(last.data)
-        run("mount", "-o", f"remount,size={(disk.f_blocks - disk.f_bfree) * disk.f_frsize + 500 * MB}", last.data)
+        last.disk.leave_free(500 * MB)
         wait_until("the others write", lambda: first.request("PUT", "/api/v1/kv/alone", 1))
         fill(first, "kv", range(450_000, 550_000), 1_000)
         fill(first, "log", range(25_000), 4_000, keys=100)
@@ -177,5 +144,38 @@ def background() -> Figures:
         yield during(voters, "deleting a million keys", "million", "kv", "delete", "--prefix", "k", "--table", "million")
 
 
+ROWS: dict[str, Callable[[argparse.Namespace], Figures]] = {
+    "bits": lambda _: bits(),
+    "large": lambda _: large(),
+    "history": lambda _: history(),
+    "background": lambda _: background(),
+    "blocks": lambda options: blocks(options.blocks, options.seed),
+    "bugs": lambda _: bugs(),
+    "rate": lambda options: rate(options.turns),
+    "verify": lambda options: verify(options.megabytes),
+    "long-keys": lambda options: long_keys(options.keys),
+    "churn": lambda options: churn(options.duration),
+}
+
+
+def positive(text: str) -> int:
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"`{text}` is not a whole number above 0")
+    return int(text)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser("benches/healing/run", description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("--only", choices=ROWS, nargs="+", default=[row for row in ROWS if row != "churn"], help="the rows to measure")
+    parser.add_argument("--blocks", type=positive, default=100, help="how many the row `blocks` damages")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="draws the order of these faults")
+    parser.add_argument("--turns", type=positive, default=30, help="of each cluster in the row `rate`")
+    parser.add_argument("--megabytes", type=positive, default=2_000, help="of the region in the row `verify`")
+    parser.add_argument("--keys", type=positive, default=10_000, help="of the row `long-keys`")
+    parser.add_argument("--duration", type=parse_duration, default="1h", help="of the row `churn`")
+    options = parser.parse_args()
+    return report(figure for row in options.only for figure in caught(row, ROWS[row](options)))
+
+
 if __name__ == "__main__":
-    sys.exit(report_rows(__doc__, {row.__name__: row for row in (bits, large, history, background)}))
+    sys.exit(main())

@@ -1,0 +1,131 @@
+"""Damages one live block of a voter after the other, and checks each answer of that voter."""
+
+import contextlib
+import http.client
+import itertools
+import random
+import shutil
+import statistics
+import time
+from collections.abc import Iterator
+
+from filling import create, fill, subject, value
+from harness import Cluster, CommandError, Node, paused, three_voters, until, wait_until
+from harness.disk import Damage, Fault, Files
+from harness.report import Figures
+from writer import Writer
+
+RECORDS = 4_000
+#: In bytes. The values of the keys are inside the blocks of a file, and those of the log are between them.
+SIZES = {"kv": 900, "log": 4_000}
+#: Records are most of a disk, so they get half of the faults.
+TARGETS = [Files.RECORDS, Files.RECORDS, *Files]
+
+
+class Reader:
+    """Compares the answers of a voter with what was written. An error is not a wrong answer, but a missing record is."""
+
+    def __init__(self, voter: Node) -> None:
+        self._voter = voter
+        self._written = {stream: {(subject(number), value(number, size)) for number in range(RECORDS)} for stream, size in SIZES.items()}
+        self.answers = 0
+        self.wrong = 0
+
+    def read_all(self) -> bool:
+        """Returns false if an error has ended it early."""
+        for stream, records in (("kv", self._voter.keys("k")), ("log", self._voter.records("log"))):
+            unseen = set(self._written[stream])
+            try:
+                for record in records:
+                    answer = (record["subject"], record.get("text", ""))
+                    self.answers += 1
+                    self.wrong += answer not in unseen
+                    unseen.discard(answer)
+            except (OSError, http.client.HTTPException):
+                return False
+            self.wrong += len(unseen)
+        return True
+
+
+def prepare(cluster: Cluster, victim: Node) -> None:
+    """Fills the region in two halves. Outdated blocks come from the files of the first half."""
+    create(cluster.founder, "log", False)
+    for is_first, numbers in ((True, range(RECORDS // 2)), (False, range(RECORDS // 2, RECORDS))):
+        former = {files: set(victim.disk.paths(files)) for files in (Files.RECORDS, Files.SNAPSHOT)}
+        for stream, size in SIZES.items():
+            fill(cluster.founder, stream, numbers, size)
+        for files, paths in former.items():
+            victim.disk.await_new(files, paths)
+            if is_first:
+                with paused(victim.program.process):
+                    victim.disk.remember(files)
+
+
+def faults(generator: random.Random) -> Iterator[tuple[Files, Fault]]:
+    """Each combination comes before any comes again."""
+    combinations = list(itertools.product(TARGETS, Fault))
+    while True:
+        yield from generator.sample(combinations, len(combinations))
+
+
+def cause(cluster: Cluster, victim: Node, files: Files, fault: Fault, generator: random.Random) -> Damage:
+    if files is Files.RECORDS:
+        with paused(victim.program.process):
+            return victim.disk.damage(files, fault, generator)
+    if fault is Fault.OUTDATED and files is not Files.SNAPSHOT:
+        with paused(victim.program.process):
+            victim.disk.remember(files)
+        cluster.write_to_logs()
+        victim.catch_up()
+    # The voter needs these files only at its start.
+    with victim.stopped(is_crash=generator.random() < 0.5):
+        return victim.disk.damage(files, fault, generator)
+
+
+def nightly_backup(voter: Node) -> None:
+    """Stands for the daily check, which finds the damage too."""
+    with contextlib.suppress(CommandError):
+        voter.hivemind("backup", "--force", voter.folder / "backup", timeout=600)
+    for path in voter.folder.glob("backup*"):
+        path.unlink()
+
+
+def await_removal(cluster: Cluster, victim: Node, damage: Damage) -> None:
+    """If no read has needed the block, a backup finds it."""
+    if damage.is_on_disk():
+        nightly_backup(victim)
+    wait_until(f"{damage.path.name} is replaced", lambda: not damage.is_on_disk() and cluster.is_healthy())
+
+
+def blocks(count: int, seed: int) -> Figures:
+    generator = random.Random(seed)
+    with three_voters() as cluster:
+        victim = cluster.voters[-1]
+        prepare(cluster, victim)
+        reader = Reader(victim)
+        repairs = []
+        with Writer(cluster.founder) as writer:
+            for number, (files, fault) in enumerate(itertools.islice(faults(generator), count), start=1):
+                # The victim leads during every fourth fault.
+                cluster.make_region_leader(victim if number % 4 == 0 else cluster.founder)
+                damage = cause(cluster, victim, files, fault, generator)
+                start = time.monotonic()
+                what = f"block {number} of seed {seed} ({files}, {fault}, at byte {damage.offset})"
+                until(reader.read_all)
+                if files is Files.RECORDS:
+                    await_removal(cluster, victim, damage)
+                wait_until(f"the copies are equal after {what}", cluster.has_equal_copies)
+                repairs.append(time.monotonic() - start)
+                print(f"{what}: equal after {repairs[-1]:.1f} s; {reader.wrong} wrong answers so far", flush=True)
+                # This only saves room: the repair has ended.
+                shutil.rmtree(victim.data / "damaged", ignore_errors=True)
+        until(reader.read_all)
+        yield f"{count} damaged blocks: {reader.wrong} of {reader.answers} answers were wrong", reader.wrong == 0
+        times = f"{statistics.median(repairs):.1f} s at the median, and {max(repairs):.1f} s at most"
+        yield f"equal copies after {times}; the longest write took {writer.longest:.2f} s", read_alike(cluster.voters)
+
+
+def read_alike(voters: list[Node]) -> bool:
+    """It does not rely on hivemind's own comparison."""
+    first, *others = ([*voter.keys(""), *voter.records("log")] for voter in voters)
+    return all(other == first for other in others)
