@@ -9,7 +9,10 @@
 //!
 //! The old programs also write a large region and a backup of it. Both must stay complete, although voters are killed. If the old programs
 //! have no files of records, the kills hit the conversion to files.
+//!
+//! No host may ever report that copies differ, and `region verify` must find them equal at the end.
 
+mod equal_copies;
 mod large_region;
 mod load;
 
@@ -89,9 +92,11 @@ fn upgrade_and_go_back(release: &str) -> Result<()> {
     cluster.hosts[1..].iter().try_for_each(|voter| content.check_on(voter))?;
     content.check_that_the_consumer_continues(&cluster.hosts[FIRST])?;
     println!("each voter has the whole large region");
+    equal_copies::verify(&cluster.hosts[1..])?;
+    println!("the copies are equal, and no host has reported a difference");
     drop(cluster);
     restore_backup(&new, &old_backup, &content)?;
-    println!("so has a voter that was restored from the old backup");
+    println!("a voter that was restored from the old backup has the whole large region");
     if !added.is_empty() {
         check_backup_is_refused(&old, &new_backup)?;
         println!("the old programs refuse the new backup");
@@ -246,6 +251,7 @@ impl Cluster {
             }
             change_features(&self.hosts[FIRST], "enable", &disabled_features(&self.hosts[FIRST])?)?;
             self.hosts[1].kill()?;
+            equal_copies::check_for_alarms(&self.hosts[1])?;
             self.hosts[1].start();
             Ok(())
         })?;
@@ -266,6 +272,7 @@ impl Cluster {
         for (index, host) in self.hosts.iter_mut().enumerate() {
             let restart = || {
                 host.stop()?;
+                equal_copies::check_for_alarms(host)?;
                 host.install(programs);
                 host.start();
                 host.wait_until_ready();
@@ -294,6 +301,7 @@ impl Cluster {
         refuses(&mut Host::join(old, "web2", &token, false)?, LACKS_FEATURES)?;
         for host in &mut self.hosts[..2] {
             host.stop()?;
+            equal_copies::check_for_alarms(host)?;
             refuses(host, "has format")?;
         }
         Ok(())

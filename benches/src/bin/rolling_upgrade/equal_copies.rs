@@ -1,0 +1,46 @@
+//! Checks that an upgrade causes neither a difference between the copies of the voters, nor a false alarm.
+
+use std::fs;
+
+use anyhow::{Result, ensure};
+use hivemind_benches::daemon_host::Host;
+use serde_json::Value;
+
+use super::{REGION, wait_until};
+
+/// The arguments of `region verify` for each group of the cluster.
+const GROUPS: [&str; 3] = ["--control-plane", "global", REGION];
+/// Parts of the problems about a difference, and about a panic in the comparison.
+const ALARMS: [&str; 2] = ["differ", "no longer compares"];
+
+/// Checks that `region verify` finds the copies of all groups equal, and that no voter has reported anything else.
+pub(crate) fn verify(voters: &[Host]) -> Result<()> {
+    for group in GROUPS {
+        let verdict = complete_verdict(&voters[0], group)?;
+        let agreeing = verdict["agreeing"].as_array().map_or(0, Vec::len);
+        ensure!(verdict["result"] == "equal" && agreeing == voters.len(), "region verify {group}: {verdict}");
+    }
+    voters.iter().try_for_each(check_for_alarms)
+}
+
+/// Repeats the command only while a voter does not take part. Waiting for equal copies would hide a difference that is mended.
+fn complete_verdict(voter: &Host, group: &str) -> Result<Value> {
+    let mut verdict = Value::Null;
+    wait_until("all voters have compared their copies", || {
+        let output = voter.hivemind_command().args(["region", "verify", group, "--json"]).output()?;
+        verdict = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        ensure!(verdict["result"].is_string(), "region verify {group}: {}", String::from_utf8_lossy(&output.stderr));
+        Ok(verdict["result"] != "incomplete")
+    })?;
+    Ok(verdict)
+}
+
+/// Checks that a host has reported no difference. Call it before each restart, which empties the log.
+pub(crate) fn check_for_alarms(host: &Host) -> Result<()> {
+    for problem in host.log().lines().filter(|line| line.contains("problem: ")) {
+        ensure!(!ALARMS.iter().any(|alarm| problem.contains(alarm)), "a host has reported a difference: {problem}");
+    }
+    let set_aside = fs::read_dir(host.path("data/set-aside")).map_or(0, Iterator::count);
+    ensure!(set_aside == 0, "a host has set a copy aside: {}", host.log());
+    Ok(())
+}
