@@ -69,6 +69,7 @@ JUDGES: list[Callable[[Record], Iterator[Note]]] = [
     bank.the_consumer_gets_each_order,
     bank.acknowledged_data_is_there_once,
     bank.voters_have_equal_copies,
+    bank.no_difference_is_reported,
     bank.each_backup_restores,
 ]
 

@@ -14,6 +14,7 @@ from .span import Span
 
 DENIED = Outcome("no address (NXDOMAIN)")
 FULL_DISK = Problem("dns1", "disk_full", "the disk is almost full")
+DIFFERENCE = Problem("voter1", "storage", "the copies of the region global differ")
 
 ORDER = Entry(ORDERS, "first", "oslo")
 RECEIPT = Entry(KEYS, f"{RECEIPTS}first", f"{ACCOUNTS[0]} {ACCOUNTS[1]} 5")
@@ -78,6 +79,7 @@ FAULTS: dict[object, Callable[[Story], None]] = {
     bank.the_consumer_gets_each_order: lambda story: story.ledger.deliveries.clear(),
     bank.acknowledged_data_is_there_once: lambda story: story.ledger.copies.append(Copy("voter1", 100, {})),
     bank.voters_have_equal_copies: Story.renumber_order,
+    bank.no_difference_is_reported: lambda story: story.record.problem_lists.append(ProblemList(Span(50, 51), OSLO, [DIFFERENCE])),
     bank.each_backup_restores: lambda story: story.ledger.backups.append(Copy("restored", 0, {}, "status 1")),
 }
 

@@ -55,9 +55,9 @@ class Trial:
         """Reads the copies of all voters. Hivemind's own comparison must agree."""
         self._company.bank.close()
         try:
-            self._company.verify()
-        except (OSError, AssertionError, subprocess.SubprocessError) as error:
-            self.record.errors.append(Note(self._now(), str(error).strip()))
+            until(self._company.has_equal_copies)
+        except TimeoutError as error:
+            self.record.errors.append(Note(self._now(), f"hivemind does not find the copies equal: {error}"))
 
     def wait_for_problems_to_end(self) -> None:
         def have_ended() -> bool:

@@ -63,6 +63,14 @@ def voters_have_equal_copies(record: Record) -> Iterator[Note]:
             yield Note(second.time, f"{first.holder} and {second.holder} differ in {len(revisions)} revisions, first in {min(revisions)}")
 
 
+def no_difference_is_reported(record: Record) -> Iterator[Note]:
+    """No event changes a copy without a trace. So such a problem is a bug or a false alarm, even if it ends by itself."""
+    last_seen = {problem: found.span.end for found in record.problem_lists for problem in found.problems}
+    for problem, time in last_seen.items():
+        if problem.kind in ("storage", "region") and "differ" in problem.message:
+            yield Note(time, f"{problem.member}: {problem.message}")
+
+
 def each_backup_restores(record: Record) -> Iterator[Note]:
     return _audit(record.ledger, record.ledger.backups)
 

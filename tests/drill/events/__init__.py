@@ -1,10 +1,11 @@
 """All that can happen to the company."""
 
 from .applications import ApplicationCrashes, ApplicationFlaps, MachineDies
+from .backups import Backup, OfflineBackup
 from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart, ServiceDaemonsKilled, VotersLost
 from .event import Event
 from .network import LinkCut, UdpDropped
-from .operations import Backup, BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
+from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
 from .voters import BlockDamaged, ClockJumps, DiskFills, LogEndLost
 
 EVENTS: list[type[Event]] = [
@@ -25,6 +26,7 @@ EVENTS: list[type[Event]] = [
     HostReplaced,
     Rotation,
     Backup,
+    OfflineBackup,
     BlockDamaged,
     LogEndLost,
     DiskFills,

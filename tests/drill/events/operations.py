@@ -1,15 +1,10 @@
 """What operators do, with the commands of the guides."""
 
-import shutil
-import uuid
 from collections.abc import Iterable
-from dataclasses import replace
-from pathlib import Path
 
-from harness import CommandError, Namespace, Node, until
+from harness import CommandError, until
 
 from ..application import BROKEN, GOOD, Application, deploy_command
-from ..bank.ledger import Copy
 from ..company import DEPLOYER, Company
 from ..costs import Costs
 from ..layout import Layout, Service, Source
@@ -143,41 +138,3 @@ class Rotation(Event):
         until(lambda: all(map(has_renewed, company.machines.values())))
         company.administer("ca", "retire", "--now")
         company.credential(DEPLOYER).write_text(company.administer("credential", "rotate", DEPLOYER, "--overlap", "0s"))
-
-
-class Backup(Event):
-    """Saves a backup on a voter, and practices its restore on a machine without a network."""
-
-    kind = "backup"
-    durations = (5,)
-
-    @classmethod
-    def subjects(cls, layout: Layout) -> list[str]:
-        return [voter.name for voter in layout.voters]
-
-    def disturbs(self) -> Iterable[Part]:
-        return []
-
-    def needs(self) -> Iterable[Part]:
-        return [*self.layout.voters, *(voter.site for voter in self.layout.voters)]
-
-    def happen(self, company: Company, costs: Costs) -> None:
-        spare = Node(company, f"restored-{uuid.uuid4().hex[:8]}", Namespace("127.0.0.1"))
-        file = spare.folder / "cluster.backup"
-        start = company.bank.now()
-        company.machines[self.layout.hosts[self.subject]].hivemind("backup", file)
-        try:
-            copy = replace(self._restore(company, spare, file), time=start)
-        except CommandError as error:
-            copy = Copy(spare.name, start, {}, str(error))
-        company.bank.ledger.backups.append(copy)
-        shutil.rmtree(spare.folder)
-
-    def _restore(self, company: Company, spare: Node, file: Path) -> Copy:
-        spare.hivemind("backup", "verify", file)
-        options = ["--name", spare.name, "--data-dir", spare.data, "--address", spare.address]
-        spare.hivemind("restore", file, "--without-key", "--new-ca", "--yes", *options)
-        spare.start()
-        copy = company.bank.copy_on(spare)
-        spare.kill()
-        return copy
