@@ -1,6 +1,5 @@
 """Damages one live block of a voter after the other, and checks each answer of that voter."""
 
-import contextlib
 import http.client
 import itertools
 import random
@@ -8,9 +7,10 @@ import shutil
 import statistics
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from filling import create, fill, subject, value
-from harness import Cluster, CommandError, Node, paused, three_voters, until, wait_until
+from harness import Cluster, Node, paused, three_voters, until, wait_until
 from harness.disk import Damage, Fault, Files
 from harness.report import Figures
 from writer import Writer
@@ -20,6 +20,14 @@ RECORDS = 4_000
 SIZES = {"kv": 900, "log": 4_000}
 #: Records are most of a disk, so they get half of the faults.
 TARGETS = [Files.RECORDS, Files.RECORDS, *Files]
+
+
+@dataclass(frozen=True)
+class Case:
+    files: Files
+    fault: Fault
+    #: Its state while the disk fails.
+    daemon: str
 
 
 class Reader:
@@ -61,40 +69,34 @@ def prepare(cluster: Cluster, victim: Node) -> None:
                     victim.disk.remember(files)
 
 
-def faults(generator: random.Random) -> Iterator[tuple[Files, Fault]]:
+def cases(generator: random.Random) -> Iterator[Case]:
     """Each combination comes before any comes again."""
-    combinations = list(itertools.product(TARGETS, Fault))
+    combinations = list(itertools.starmap(Case, itertools.product(TARGETS, Fault, ("running", "stopped", "killed"))))
     while True:
         yield from generator.sample(combinations, len(combinations))
 
 
-def cause(cluster: Cluster, victim: Node, files: Files, fault: Fault, generator: random.Random) -> Damage:
-    if files is Files.RECORDS:
+def cause(cluster: Cluster, victim: Node, case: Case, generator: random.Random) -> Damage:
+    if case.fault is Fault.OUTDATED and case.files in (Files.LOG, Files.CONTROL_LOG):
         with paused(victim.program.process):
-            return victim.disk.damage(files, fault, generator)
-    if fault is Fault.OUTDATED and files is not Files.SNAPSHOT:
-        with paused(victim.program.process):
-            victim.disk.remember(files)
+            victim.disk.remember(case.files)
         cluster.write_to_logs()
         victim.catch_up()
-    # The voter needs these files only at its start.
-    with victim.stopped(is_crash=generator.random() < 0.5):
-        return victim.disk.damage(files, fault, generator)
+    with paused(victim.program.process) if case.daemon == "running" else victim.stopped(is_crash=case.daemon == "killed"):
+        return victim.disk.damage(case.files, case.fault, generator)
 
 
-def nightly_backup(voter: Node) -> None:
-    """Stands for the daily check, which finds the damage too."""
-    with contextlib.suppress(CommandError):
-        voter.hivemind("backup", "--force", voter.folder / "backup", timeout=600)
-    for path in voter.folder.glob("backup*"):
-        path.unlink()
+def await_repair(cluster: Cluster, case: Case, damage: Damage, what: str) -> None:
+    """If neither a start nor a read has met the block, `region verify` must find it, in place of the daily check."""
 
+    def is_repaired() -> bool:
+        are_equal = cluster.has_equal_copies()
+        # A log that was cut at a start can rightly have zeros in the same place.
+        if case.files is Files.RECORDS or case.daemon == "running":
+            assert not damage.is_on_disk(), f"{damage.path} still has the block"
+        return are_equal
 
-def await_removal(cluster: Cluster, victim: Node, damage: Damage) -> None:
-    """If no read has needed the block, a backup finds it."""
-    if damage.is_on_disk():
-        nightly_backup(victim)
-    wait_until(f"{damage.path.name} is replaced", lambda: not damage.is_on_disk() and cluster.is_healthy())
+    wait_until(f"the copies are equal after {what}", is_repaired, 90)
 
 
 def blocks(count: int, seed: int) -> Figures:
@@ -105,16 +107,14 @@ def blocks(count: int, seed: int) -> Figures:
         reader = Reader(victim)
         repairs = []
         with Writer(cluster.founder) as writer:
-            for number, (files, fault) in enumerate(itertools.islice(faults(generator), count), start=1):
+            for number, case in enumerate(itertools.islice(cases(generator), count), start=1):
                 # The victim leads during every fourth fault.
                 cluster.make_region_leader(victim if number % 4 == 0 else cluster.founder)
-                damage = cause(cluster, victim, files, fault, generator)
+                damage = cause(cluster, victim, case, generator)
                 start = time.monotonic()
-                what = f"block {number} of seed {seed} ({files}, {fault}, at byte {damage.offset})"
+                what = f"block {number} of seed {seed} ({case.files}, {case.fault}, {case.daemon}, at byte {damage.offset})"
                 until(reader.read_all)
-                if files is Files.RECORDS:
-                    await_removal(cluster, victim, damage)
-                wait_until(f"the copies are equal after {what}", cluster.has_equal_copies)
+                await_repair(cluster, case, damage, what)
                 repairs.append(time.monotonic() - start)
                 print(f"{what}: equal after {repairs[-1]:.1f} s; {reader.wrong} wrong answers so far", flush=True)
                 # This only saves room: the repair has ended.
