@@ -114,16 +114,17 @@ def bugs() -> Figures:
 
 
 @contextlib.contextmanager
-def three_voters_that_do_not_compare() -> Iterator[Cluster]:
+def three_voters_that_do_not_compare(programs: Path) -> Iterator[Cluster]:
+    """Today's programs still hash the effects while the feature is held. Those of 0.1.2 do not."""
     with Cluster() as cluster:
-        first, *others = (Node(cluster, name) for name in ("v1", "v2", "v3"))
+        first, *others = (Node(cluster, name, programs=programs) for name in ("v1", "v2", "v3"))
         first.own_options.append("--hold-features")
         cluster.bootstrap([first, *others])
         for feature in first.api("features")["features"]:
             if not feature["enabled"] and feature["name"] != FEATURE:
                 first.hivemind("features", "release", feature["name"])
                 first.hivemind("features", "enable", feature["name"])
-        assert [feature["name"] for feature in first.api("features")["features"] if not feature["enabled"]] == [FEATURE]
+        assert all(feature["enabled"] == (feature["name"] != FEATURE) for feature in first.api("features")["features"])
         yield cluster
 
 
@@ -154,9 +155,9 @@ def median_ratio(ours: list[float], theirs: list[float]) -> float:
     return statistics.median(our / their for our, their in zip(ours, theirs, strict=True))
 
 
-def rate(turns: int) -> Figures:
+def rate(turns: int, baseline: Path) -> Figures:
     """Both clusters get short turns, so other load affects both alike."""
-    with three_voters() as enabled, three_voters_that_do_not_compare() as held:
+    with three_voters() as enabled, three_voters_that_do_not_compare(baseline) as held:
         comparing = Puts(enabled)
         plain = Puts(held)
         for _ in range(turns):
