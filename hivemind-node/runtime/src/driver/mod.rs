@@ -22,7 +22,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
-use hivemind_core::internal::{Source, SourceState};
+use hivemind_core::internal::{Source, SourceState, requested_verifications};
 use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::wire::host_config::Section;
@@ -410,7 +410,7 @@ impl DriverTask {
         self.effects = effects;
         // After the writes, so that the workers run while the disk syncs.
         self.workers.dispatch();
-        self.log_checker.review(0);
+        self.log_checker.review(requested_verifications(&self.machine));
         if let Some(reopener) = &mut self.reopener {
             reopener.review(&mut self.machine, &mut self.disk).await;
         }
