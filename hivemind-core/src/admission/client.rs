@@ -400,7 +400,9 @@ impl Admission {
             ResumeResponse::DuplicateId { boot } if boot != ctx.boot => None,
             ResumeResponse::DuplicateId { .. } => {
                 let is_accepted = self.client.claims.verify(peer, Claim::DuplicateId, own, ctx);
-                is_accepted.then_some(Output::DuplicateId { node: ctx.node })
+                // A node has no id while it joins again.
+                let node = if ctx.node.is_none() { self.client.attempt.previous? } else { ctx.node };
+                is_accepted.then_some(Output::DuplicateId { node })
             }
             ResumeResponse::NotAMember if is_up_to_date && matches!(own.phase, Phase::Resuming | Phase::Member | Phase::Resyncing) => {
                 self.client.claims.verify(peer, Claim::NotAMember, own, ctx).then_some(self.end_of_membership())

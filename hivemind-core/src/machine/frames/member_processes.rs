@@ -6,6 +6,8 @@
 //!
 //! A voter that continues from an older copy of its data has forgotten what it acknowledged, so its frames never count. The leader replaces
 //! it and ends its membership, and it joins again.
+//!
+//! Such a join ends the membership, so it waits until no other process uses the id. If one keeps using it, the joiner is the copy.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -47,9 +49,17 @@ struct Processes {
     second_is_copy: bool,
 }
 
+/// A process that asks to join in the place of a member.
+#[derive(Clone, Copy, Debug)]
+struct Joiner {
+    boot: BootNonce,
+    first_request_at: Time,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct MemberProcesses {
     members: BTreeMap<NodeId, Processes>,
+    joiners: BTreeMap<NodeId, Joiner>,
 }
 
 impl MemberProcesses {
@@ -67,7 +77,32 @@ impl MemberProcesses {
         known.check(process, is_voter, duplicate_after)
     }
 
+    /// Handles a request to join in the place of a member. If the joiner is a copy, returns the address of the original.
+    pub(super) fn check_joiner(&mut self, node: NodeId, boot: BootNonce, duplicate_after: Duration, now: Time) -> Option<SocketAddr> {
+        let known = self.joiners.get(&node).copied().filter(|joiner| joiner.boot == boot);
+        let joiner = known.unwrap_or(Joiner { boot, first_request_at: now });
+        self.joiners.insert(node, joiner);
+        // The joiner can do no harm meanwhile, so late frames get twice the usual time.
+        let original = self.rivals(node).find(|rival| rival.last_frame_at > joiner.first_request_at + duplicate_after * 2)?;
+        Some(original.address)
+    }
+
+    /// Whether a process other than the joiner has just used the id of a member.
+    pub(super) fn is_in_use(&self, node: NodeId, duplicate_after: Duration, now: Time) -> bool {
+        self.rivals(node).any(|rival| now.since(rival.last_frame_at) < duplicate_after)
+    }
+
+    /// The processes of a member that were there before its joiner.
+    fn rivals(&self, node: NodeId) -> impl Iterator<Item = &Process> {
+        let joiner = self.joiners.get(&node).map(|joiner| joiner.boot);
+        let known = self.members.get(&node);
+        let first = known.map(|known| &known.first);
+        let second = known.filter(|known| !known.second_is_copy).and_then(|known| known.second.as_deref());
+        first.into_iter().chain(second).take_while(move |process| Some(process.boot) != joiner)
+    }
+
     pub(super) fn remove(&mut self, node: NodeId) {
+        self.joiners.remove(&node);
         self.members.remove(&node);
     }
 }
@@ -182,6 +217,19 @@ mod tests {
         frame(5, 0);
         assert!([60, 70, 80, 200].into_iter().all(|seconds| frame(4, seconds) == ProcessCheck::Outdated));
         assert_eq!(frame(6, 300), ProcessCheck::Current, "a restart from the latest data");
+    }
+
+    #[test]
+    fn a_join_waits_only_for_other_processes_and_only_until_they_are_silent() {
+        let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
+        for (joiner, must_wait) in [(5, false), (6, true)] {
+            let mut processes = MemberProcesses::default();
+            frame(&mut processes, 5, 60_000);
+            assert_eq!(processes.check_joiner(NODE, BootNonce::new(joiner, 0), DUPLICATE_AFTER, at(61)), None);
+            assert_eq!(processes.is_in_use(NODE, DUPLICATE_AFTER, at(61)), must_wait);
+            assert!(!processes.is_in_use(NODE, DUPLICATE_AFTER, at(63)));
+            assert_eq!(processes.check_joiner(NODE, BootNonce::new(joiner, 0), DUPLICATE_AFTER, at(90)), None);
+        }
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::machine::interface::effect::Destination;
 use crate::membership::Membership;
 use crate::node_message::NodeMessage;
 use crate::time::Time;
+use crate::wire::member_info::JoinRequest;
 
 /// A refused copy of a data folder stays a problem for this time. It has stopped, but may be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
@@ -110,13 +111,46 @@ impl PeerTable {
             ProcessCheck::Current => return Ok(()),
             ProcessCheck::Outdated => {}
             ProcessCheck::Copy { original } => {
-                ctx.report(Report::DuplicateNode { node: header.from, original, copy: source });
-                self.copies.retain(|_, known| known.is_recent(ctx.now.time));
-                self.copies.insert(peer, RefusedCopy { original, copy: source, last_frame_at: ctx.now.time });
-                admission::notify_copy(header.from, header.boot, peer, ctx);
+                let copy = RefusedCopy { original, copy: source, last_frame_at: ctx.now.time };
+                self.refuse(header.from, peer, header, copy, ctx);
             }
         }
         Err(DropReason::StaleBoot)
+    }
+
+    /// Refuses a process that asks to join with the key of a member, if another process of that member keeps running.
+    ///
+    /// # Errors
+    /// [`DropReason::StaleBoot`] in that case.
+    pub(crate) fn check_joiner(
+        &mut self,
+        peer: PublicKey,
+        source: SocketAddr,
+        header: &Header,
+        cluster_state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), DropReason> {
+        let Some(member) = cluster_state.member_by_key(&peer) else { return Ok(()) };
+        let Some(original) = self.processes.check_joiner(member.node, header.boot, ctx.settings.duplicate_after, ctx.now.time) else {
+            return Ok(());
+        };
+        let copy = RefusedCopy { original, copy: source, last_frame_at: ctx.now.time };
+        self.refuse(member.node, peer, header, copy, ctx);
+        Err(DropReason::StaleBoot)
+    }
+
+    /// Whether a join would end the membership of a process that may still run.
+    pub(crate) fn would_oust(&self, request: &JoinRequest, cluster_state: &ClusterState, ctx: &Context<'_>) -> bool {
+        let replaced = cluster_state.member_by_key(&request.key).map(|member| member.node).filter(|node| request.previous == Some(*node));
+        replaced.is_some_and(|node| node == ctx.node || self.processes.is_in_use(node, ctx.settings.duplicate_after, ctx.now.time))
+    }
+
+    /// Reports a copy of the member `node`, and tells it to stop.
+    fn refuse(&mut self, node: NodeId, peer: PublicKey, header: &Header, copy: RefusedCopy, ctx: &mut Context<'_>) {
+        ctx.report(Report::DuplicateNode { node, original: copy.original, copy: copy.copy });
+        self.copies.retain(|_, known| known.is_recent(ctx.now.time));
+        self.copies.insert(peer, copy);
+        admission::notify_copy(header.from, header.boot, peer, ctx);
     }
 
     pub(crate) fn remove(&mut self, node: NodeId) {

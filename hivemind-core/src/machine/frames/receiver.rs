@@ -14,6 +14,7 @@ use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, Membership
 use crate::node_message::{NodeFrame, NodeMessage};
 use crate::storage::Identity;
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::member_info::JoinRequest;
 
 impl Machine {
     /// Validates a frame and handles its message.
@@ -36,8 +37,12 @@ impl Machine {
         // These messages come from or go to nodes that are not members yet.
         match message {
             NodeMessage::Admission(AdmissionMessage::Join(join)) => {
+                if let Some(log) = &self.event_log {
+                    self.peers.check_joiner(peer, source, &header, log.cluster_state(), &mut context!(self))?;
+                }
                 let is_granted = self.control.as_ref().and_then(|control| control.granted_node(peer, join.request.nonce)).is_some();
-                let can_propose = self.phase == Phase::Member && !self.condition_monitor.condition().degraded;
+                let can_propose =
+                    self.phase == Phase::Member && !self.condition_monitor.condition().degraded && !self.would_oust(&join.request);
                 let log = self.event_log.as_mut().filter(|_| can_propose);
                 if let Some(join) = self.admission.handle_join_request(peer, *join, is_granted, log, &mut context!(self)) {
                     let origin = ProposalOrigin::Joiner { peer, nonce: join.request.nonce };
@@ -94,6 +99,12 @@ impl Machine {
         let handled = self.handle_member_frame(peer, header, message);
         self.check_caught_up(index);
         handled
+    }
+
+    /// Whether a join must wait, because it would end the membership of a process that may still run.
+    pub(crate) fn would_oust(&mut self, request: &JoinRequest) -> bool {
+        let Some(log) = &self.event_log else { return false };
+        self.peers.would_oust(request, log.cluster_state(), &context!(self))
     }
 
     /// Handles a frame while this node knows no members, because its cache was lost. It accepts only pings and what

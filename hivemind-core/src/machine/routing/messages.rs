@@ -9,6 +9,7 @@ use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
 use crate::message::MembershipMessage;
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
+use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
     /// Passes a message to its subsystem.
@@ -88,6 +89,13 @@ impl Machine {
     }
 
     fn dispatch_control(&mut self, from: NodeId, message: ControlGroupMessage) -> Result<(), DropReason> {
+        // The member that has taken the request may not hear the running process. It repeats the proposal.
+        if let ControlGroupMessage::Forward(proposal) = &message
+            && let ControlOperation::Join(join) = &proposal.command
+            && self.would_oust(&join.request)
+        {
+            return Ok(());
+        }
         let is_from_voter = self.event_log.as_ref().is_some_and(|log| log.cluster_state().raft_members().contains_key(&from));
         if let Some((id, could_decide)) = could_decide(&message).filter(|_| is_from_voter) {
             self.requests.note_response(from, id, could_decide);

@@ -146,6 +146,28 @@ fn a_copy_of_a_running_voter_halts_and_the_original_follows_again() {
     assert_eq!(addresses(&net, status.node), before);
 }
 
+/// The copy learns that it lacks entries or that its id has ended, and asks to join in the place of the original.
+#[test]
+fn a_stale_copy_does_not_oust_a_running_leader_or_follower() {
+    for (name, has_former_id) in [("v1", false), ("v2", false), ("v2", true)] {
+        let mut net = cluster();
+        let stale = net.disk(name);
+        if has_former_id {
+            net.kill(name);
+            net.lose_log(name);
+            net.restart(name);
+        }
+        net.start("h3", NodeKind::Host, &["v1"]);
+        net.run(seconds(15));
+        let copy = format!("{name}-copy");
+        net.start_copy(&copy, NodeKind::Voter, name, stale);
+        net.run(seconds(20));
+        assert_eq!((net.phase(name), &net.nodes[name].halted), (Some(Phase::Member), &None), "{name}");
+        assert!(matches!(net.nodes[&copy].halted, Some(HaltReason::DuplicateIdentity { .. })), "{name}");
+        assert!(net.machine("v3").view().is_some_and(|view| view.cluster_state.is_voter(net.node(name))), "{name}");
+    }
+}
+
 #[test]
 fn a_copy_of_a_node_that_is_gone_takes_its_place() {
     let mut net = cluster();

@@ -20,7 +20,6 @@ use hivemind_core::wire::access::AdmissionPolicy;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::{Location, SiteName};
-use hivemind_net::is_local_address;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_sections::{HostSection, Section, Service, ServiceSection};
@@ -35,6 +34,7 @@ use super::error::NodeStartError;
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity, site_of_token,
 };
+use super::other_instance;
 use super::service_registration::{OfferedServices, Publisher, mark_as_ephemeral, moved_host_section};
 use super::startup::{
     CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node, spawn_own_services_report, spawn_port_prober,
@@ -501,8 +501,7 @@ impl NodeBuilder {
         let mut former_addresses = driver.addresses_of(&transport.public());
         let known_to_voters = own_addresses(&identity, driver.voters_other_than(&transport.public())).await;
         former_addresses.extend(&known_to_voters);
-        // The settings of a cloned machine have the addresses of the original.
-        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && is_local_address(former.ip())));
+        former_addresses.retain(|former| other_instance::may_listen_at(*former, transport.local_addr()));
         former_addresses.sort_unstable();
         former_addresses.dedup();
         if let Some(address) = transport.find_other_instance(&former_addresses).await {

@@ -10,6 +10,7 @@ mod error;
 mod identity_setup;
 mod local_sessions;
 mod membership;
+mod other_instance;
 mod reboot;
 mod seed_resolver;
 mod service_registration;

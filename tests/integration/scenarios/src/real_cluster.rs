@@ -15,7 +15,7 @@ use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::client::Consistency;
 use hivemind_node::testing::{TestCluster, TestClusterOptions};
-use hivemind_node::{Node, NodeBuilder, NodeHandle, StopReason};
+use hivemind_node::{NodeBuilder, NodeHandle, StopReason};
 use hivemind_sim::roles::{DirectoryRole, PublisherRole, RegionRole};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -54,27 +54,35 @@ impl RealCluster {
     /// Copies the disk of a stopped node and starts both, so that two nodes have the same key and id. Returns why one
     /// of them stops.
     pub fn start_with_cloned_disk(&mut self, name: &str) -> HaltReason {
+        let address = self.address_of(name);
         self.kill(name);
-        copy_folder(&self.folder.path().join(name), &self.folder.path().join("twin")).expect("a test folder can be copied");
-        self.restart(name);
-        let (original, copied) = (self.handle(name), self.start_twin(name));
+        // Neither listens at the address that it advertises, so they cannot find each other at their start.
+        let [original, copied] = ["original", "copy"].map(|folder| {
+            let builder = self.clone_of(name, folder, address).advertise([address]);
+            self.runtime.block_on(builder.start()).expect("it starts")
+        });
         let reason = self.run_with_timeout("one of two nodes with one id has stopped", Duration::ZERO, async {
             tokio::select! {
                 reason = original.stopped() => reason,
                 reason = copied.stopped() => reason,
             }
         });
+        self.runtime.block_on(original.kill());
         self.runtime.block_on(copied.kill());
         halt_reason(name, reason)
     }
 
-    /// Starts a node beside the node of this name, with the folder `twin`.
-    fn start_twin(&self, name: &str) -> Node {
-        let builder = self.cluster.builder(name).expect("the node exists");
-        // At another IP address, it would find the original before it starts.
-        let ip = self.views().values().find_map(|view| Some(view.members().next()?.addresses[0].ip())).expect("a member runs");
-        let builder = builder.data_dir(self.folder.path().join("twin")).listen((ip, 0).into());
-        self.runtime.block_on(builder.start()).expect("the twin starts")
+    /// Copies the data of a stopped node to `folder`. The clone listens on another port of `address`.
+    fn clone_of(&self, name: &str, folder: &str, address: SocketAddr) -> NodeBuilder {
+        let folder = self.folder.path().join(folder);
+        copy_folder(&self.folder.path().join(name), &folder).expect("a test folder can be copied");
+        self.cluster.builder(name).expect("the node exists").data_dir(folder).listen((address.ip(), 0).into())
+    }
+
+    fn address_of(&self, name: &str) -> SocketAddr {
+        let views = self.views();
+        let mut members = views.values().flat_map(|view| view.members());
+        members.find(|member| member.name.as_str() == name).expect("it is a member").addresses[0]
     }
 
     fn specs(&self) -> MutexGuard<'_, Specs> {
@@ -143,7 +151,9 @@ impl ClusterHarness for RealCluster {
     fn add_impostor(&mut self, node: NodeSpec) -> HaltReason {
         let name = node.name.to_string();
         let owner = self.specs().insert(name.clone(), (node, None)).expect("the name is in use");
-        let impostor = self.start_twin(&name);
+        let builder = self.cluster.builder(&name).expect("the node exists");
+        let builder = builder.data_dir(self.folder.path().join("twin")).listen((self.address_of(&name).ip(), 0).into());
+        let impostor = self.runtime.block_on(builder.start()).expect("the impostor starts");
         self.specs().insert(name.clone(), owner);
         halt_reason(&name, self.run_with_timeout("the impostor has stopped", Duration::ZERO, impostor.stopped()))
     }
