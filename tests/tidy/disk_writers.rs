@@ -68,6 +68,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("storage/src/legacy/data_folder.rs", Moves),
     ("storage/src/legacy/lite.rs", Moves),
     ("storage/src/log_cleaner.rs", Moves),
+    ("storage/src/log_receipt.rs", Small),
     ("storage/src/log_repair.rs", Moves),
     ("storage/src/own_config_file.rs", Small),
     // The control plane does not ask: all other writers give way to it.

@@ -53,7 +53,7 @@ impl MarkedPart {
 #[derive(Debug)]
 pub struct Ledger {
     rng: Rng,
-    marks: Vec<String>,
+    marks: u64,
     next_write: Time,
     /// Whether it writes by itself.
     pub is_busy: bool,
@@ -62,12 +62,7 @@ pub struct Ledger {
 impl Ledger {
     /// Creates a busy client.
     pub fn new(rng: Rng) -> Self {
-        Ledger { rng, marks: Vec::new(), next_write: Time::ZERO, is_busy: true }
-    }
-
-    /// All marks so far, the oldest first.
-    pub fn marks(&self) -> &[String] {
-        &self.marks
+        Ledger { rng, marks: 0, next_write: Time::ZERO, is_busy: true }
     }
 
     /// Sends the next write, if it is due.
@@ -95,8 +90,8 @@ impl Ledger {
     /// A violation that a checker found.
     pub fn write(&mut self, part: MarkedPart, world: &mut World) -> Result<String, Violation> {
         let digits = MARK_BYTES - MARK_PREFIX.len() - 1;
-        let mark = format!("{MARK_PREFIX}{:0digits$}a", self.marks.len());
-        self.marks.push(mark.clone());
+        let mark = format!("{MARK_PREFIX}{:0digits$}a", self.marks);
+        self.marks += 1;
         if let Some(leader) = world.region_leader() {
             world.send_unchecked_request(leader, self.command(part, &mark))?;
         }

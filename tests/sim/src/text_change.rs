@@ -13,14 +13,17 @@ pub struct TextChange {
 }
 
 impl TextChange {
-    /// Returns whether the bytes had the text.
-    pub fn apply(&self, bytes: &mut Bytes) -> bool {
+    /// The text after the change.
+    pub fn result(&self) -> String {
+        format!("{}{}", &self.text[..self.text.len() - 1], char::from(self.letter))
+    }
+
+    /// Changes the text in these bytes.
+    pub fn apply(&self, bytes: &mut Bytes) {
         let mut changed = bytes.to_vec();
         for start in memmem::find_iter(bytes, &self.text) {
             changed[start + self.text.len() - 1] = self.letter;
         }
-        let has_changed = *bytes != changed;
         *bytes = changed.into();
-        has_changed
     }
 }

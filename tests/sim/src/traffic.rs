@@ -31,7 +31,7 @@ const RAFT_NAMES: &[&str] = &[
 ];
 
 /// Names of the variants in `message`, in their order.
-const NAMES: [(&str, &[&str]); 8] = [
+const NAMES: [(&str, &[&str]); 10] = [
     (
         "admission",
         &[
@@ -58,12 +58,30 @@ const NAMES: [(&str, &[&str]); 8] = [
     ("problems", &["report", "request", "response", "forwarded"]),
     ("group", RAFT_NAMES),
     ("runs", &["steps", "reports", "question", "read-output", "response"]),
+    (
+        "comparison",
+        &[
+            "effects",
+            "effects-checked",
+            "verdict-wanted",
+            "digest-wanted",
+            "progress",
+            "digest",
+            "verdict",
+            "request",
+            "status-wanted",
+            "status",
+        ],
+    ),
+    ("clock", &["date-wanted", "date"]),
 ];
 
 /// Variant number of config messages.
 const CONFIGS: u8 = 4;
 /// Variant number of the messages of other Raft groups. The number of the group follows it.
 const GROUP: u8 = 6;
+/// Variant number of the messages that compare copies. The number of the group follows it too.
+const COMPARISON: u8 = 8;
 
 impl MessageKind {
     /// The messages that carry the log entries of a region.
@@ -93,7 +111,7 @@ pub fn read_frame_kind(frame: &[u8]) -> Option<(Header, MessageKind)> {
     }
     let (header, read) = codec::decode_prefix::<Header, STREAM_LIMIT>(body).ok()?;
     match body.get(read..)? {
-        [GROUP, _, variant, ..] => Some((header, MessageKind(GROUP, *variant))),
+        [subsystem @ (GROUP | COMPARISON), _, variant, ..] => Some((header, MessageKind(*subsystem, *variant))),
         [subsystem, variant, ..] => Some((header, MessageKind(*subsystem, *variant))),
         _ => None,
     }

@@ -35,6 +35,8 @@ const OLD_DISK_SEEDS: u64 = 40;
 const DAMAGED_COPY_SEEDS: u64 = 10;
 /// Seeds of `damaged-files`.
 const DAMAGED_FILES_SEEDS: u64 = 20;
+/// Seeds of `sick-disks` and of `differing-copies`. A third of them has each fault once.
+const SICK_VOTER_SEEDS: u64 = 15;
 /// Virtual duration of the chaos of each seed.
 const CHAOS_DURATION: Duration = Duration::from_secs(12);
 /// Smallest number of incidents over all seeds. Chaos in which nothing happened proves nothing.
@@ -168,6 +170,23 @@ fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
     {
         assert!(results.iter().any(|result| result.incidents.of(incident) > 0), "there were no {}", incident.title());
     }
+}
+
+#[test]
+fn sick_disks_of_a_minority_cause_no_wrong_answer_and_stop_no_lock() {
+    let results = run_seeds_with_faults(Scenario::SickDisks, seeds(SICK_VOTER_SEEDS));
+    assert_clean(&results);
+    for incident in [Incident::MisplacedBlock, Incident::LowDisk, Incident::LostLogEnd, Incident::RestoredDisk] {
+        assert!(results.iter().any(|result| result.incidents.of(incident) > 0), "there were no {}", incident.title());
+    }
+}
+
+#[test]
+fn copies_that_a_bug_has_changed_are_found_and_mended() {
+    let results = run_seeds_with_faults(Scenario::DifferingCopies, seeds(SICK_VOTER_SEEDS));
+    assert_clean(&results);
+    let found: u64 = results.iter().map(|result| result.incidents.of(Incident::FoundDifference)).sum();
+    assert!(2 * found > results.len() as u64, "only {found} differences were found");
 }
 
 #[test]

@@ -39,8 +39,8 @@ use crate::stream::history::{History, HistoryHead};
 use crate::stream::map::StreamMap;
 use crate::stream::{KeyState, LocalState, Stream, StreamManifest};
 
-/// The newest version of the format.
-pub const VERSION: u8 = 12;
+/// The newest format that follows the [`FileIdentities`]. These have the next number.
+const VERSION: u8 = 12;
 const JUMPS_VERSION: u8 = 11;
 const QUEUES_MANIFEST_VERSION: u8 = 10;
 const QUEUES_VERSION: u8 = 9;

@@ -1,6 +1,7 @@
 //! Reacts to damage in the Raft logs and snapshots of this node. `raft/log_loss.rs` has the rules for its votes.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use crate::context::Report;
 use crate::ids::GroupId;
@@ -12,7 +13,9 @@ use crate::wire::recovery::SignedRecovery;
 impl Machine {
     /// The groups still have all their data in memory. So new snapshots replace the damaged files.
     pub(crate) fn on_logs_checked(&mut self, damaged: &BTreeSet<GroupId>) {
-        self.problems.has_damaged_logs = !damaged.is_empty();
+        // A lost copy has a problem of its own.
+        let lost = self.groups.failures().lost(Duration::ZERO, self.now.time).map(|(group, _)| group).collect();
+        self.problems.has_damaged_logs = !damaged.is_subset(&lost);
         for &group in damaged {
             if group != GroupId::CONTROL {
                 self.groups.rewrite_log(group);

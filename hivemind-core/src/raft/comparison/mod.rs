@@ -38,6 +38,7 @@ use crate::caught_panic::catch_panic;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId};
+use crate::injected_bug::InjectedBug;
 use crate::node_message::NodeMessage;
 use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus, EffectSpan, Verdict};
 use crate::time::{Time, Timestamp};
@@ -145,7 +146,13 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Handles a message. The caller has checked that the sender of a [`ComparisonMessage::Request`] may send it.
-    pub(crate) fn handle_comparison(&mut self, from: NodeId, message: ComparisonMessage, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_comparison(&mut self, from: NodeId, mut message: ComparisonMessage, ctx: &mut Context<'_>) {
+        match &mut message {
+            ComparisonMessage::Effects(_) if ctx.settings.has_bug(InjectedBug::EffectsIgnored) => return,
+            ComparisonMessage::Effects(span) if ctx.settings.has_bug(InjectedBug::OtherEffectsCompared) => span.after += 1,
+            ComparisonMessage::Verdict { difference, .. } if ctx.settings.has_bug(InjectedBug::VerdictIgnored) => *difference = None,
+            _ => {}
+        }
         if self.is_in_group(from) || matches!(message, ComparisonMessage::Request { .. }) {
             self.compare(ctx, |group, out, ctx| group.receive_comparison(from, message, out, ctx.now.time));
         }

@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::regions::{ReadStart, Region, RegionQuery, SubjectFilter};
 
-use super::{CheckContext, Invariant, Violation, content_of, incomplete_copy};
+use super::{CheckContext, Invariant, Violation, ask_region, content_of, incomplete_copy};
 use crate::network::Slot;
 use crate::world::World;
 
@@ -17,20 +18,22 @@ pub struct DifferenceReport {
     pub group: GroupId,
     /// The voters whose copies it takes for wrong. Empty if it has not decided that.
     pub blamed: BTreeSet<Slot>,
+    /// All that it knows, as text.
+    pub details: String,
 }
 
 /// The checker of the reports.
 #[derive(Debug, Default)]
 pub struct EqualCopiesChecker {
-    /// The voters whose copies of the region a scenario has made wrong.
-    changed: BTreeSet<Slot>,
+    /// The voters whose copies of the region are wrong. `None` unless a scenario has caused a difference.
+    wrong: Option<BTreeSet<Slot>>,
     is_reported: bool,
 }
 
 impl EqualCopiesChecker {
-    /// A checker for the time in which these copies of the region are wrong.
-    pub fn with_changed(changed: &[Slot]) -> Self {
-        EqualCopiesChecker { changed: changed.iter().copied().collect(), is_reported: false }
+    /// A checker for the time in which the copies of the region differ. Without a majority, none is wrong.
+    pub fn with_difference(wrong: &[Slot]) -> Self {
+        EqualCopiesChecker { wrong: Some(wrong.iter().copied().collect()), is_reported: false }
     }
 
     /// Whether a node has reported the difference.
@@ -43,11 +46,13 @@ impl EqualCopiesChecker {
     /// # Errors
     /// A violation of S18.
     pub fn check_report(&mut self, at: CheckContext<'_>, report: &DifferenceReport) -> Result<(), Violation> {
-        if self.changed.is_empty() || report.group == GroupId::CONTROL {
-            return Err(at.violation(Invariant::S18, format!("it reports a difference, but no copy was changed: {report:?}")));
-        }
-        if !report.blamed.is_subset(&self.changed) {
-            return Err(at.violation(Invariant::S18, format!("it blames {:?}, but {:?} were changed", report.blamed, self.changed)));
+        let DifferenceReport { group, blamed, details } = report;
+        let wrong = match &self.wrong {
+            Some(wrong) if *group != GroupId::CONTROL => wrong,
+            _ => return Err(at.violation(Invariant::S18, format!("it reports a difference in {group:?} without a cause: {details}"))),
+        };
+        if !blamed.is_subset(wrong) {
+            return Err(at.violation(Invariant::S18, format!("it blames {blamed:?}, but only {wrong:?} are wrong: {details}")));
         }
         self.is_reported = true;
         Ok(())
@@ -66,9 +71,24 @@ pub fn group_by_content(world: &World, voters: &[Slot]) -> Option<Vec<Vec<Slot>>
     let mut groups: BTreeMap<Vec<u8>, Vec<Slot>> = BTreeMap::new();
     for &slot in voters {
         let region = world.observed_region(slot)?;
+        if !is_readable(&region) {
+            return None;
+        }
         groups.entry(content_of(&region)).or_default().push(slot);
     }
     Some(groups.into_values().collect())
+}
+
+/// An outvoted copy refuses to read the records that differ.
+fn is_readable(region: &Region) -> bool {
+    region.streams().all(|status| {
+        let stream = status.name;
+        let filter = SubjectFilter::all();
+        let keys =
+            RegionQuery::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: u32::MAX };
+        let records = RegionQuery::Records { stream, filter, from: ReadStart::Oldest, limit: u32::MAX, wait: false };
+        ask_region(region, keys).is_ok() && ask_region(region, records).is_ok()
+    })
 }
 
 #[cfg(test)]
@@ -81,8 +101,8 @@ mod tests {
     #[test]
     fn only_a_changed_copy_may_be_reported() {
         let is_allowed = |changed: &[Slot], group, blamed| {
-            let report = DifferenceReport { group, blamed: BTreeSet::from([blamed]) };
-            EqualCopiesChecker::with_changed(changed).check_report(at(&name("voter1")), &report).is_ok()
+            let report = DifferenceReport { group, blamed: BTreeSet::from([blamed]), details: String::new() };
+            EqualCopiesChecker::with_difference(changed).check_report(at(&name("voter1")), &report).is_ok()
         };
         assert!(is_allowed(&[Slot(1)], GLOBAL, Slot(1)));
         assert!(!is_allowed(&[Slot(1)], GLOBAL, Slot(2)));

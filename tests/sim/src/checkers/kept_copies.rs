@@ -64,7 +64,8 @@ impl KeptCopiesChecker {
     }
 }
 
-fn has_record(log: &RecoveredRaftLog, body: &[u8]) -> bool {
+/// Whether the snapshot or an entry has these bytes.
+pub(crate) fn has_record(log: &RecoveredRaftLog, body: &[u8]) -> bool {
     let mut parts = log.snapshot.iter().map(|snapshot| &snapshot.bytes).chain(log.entries.iter().map(|entry| &entry.bytes));
     parts.any(|bytes| memchr::memmem::find(bytes, body).is_some())
 }

@@ -50,6 +50,7 @@ pub use health::{HealthChecker, voter_overrides};
 pub use intact_copies::{IntactCopiesChecker, incomplete_copy};
 pub(crate) use intact_copies::{opened_on, state_of};
 pub use kept_copies::KeptCopiesChecker;
+pub(crate) use kept_copies::has_record;
 pub use linearizability::{LinearizabilityChecker, RegisterOperation};
 pub use local_hosts::check_local_hosts;
 pub use log_agreement::LogAgreementChecker;

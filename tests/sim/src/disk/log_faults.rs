@@ -1,16 +1,16 @@
 //! Faults that change durable Raft logs.
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::internal::lose_entries_above;
 
 use super::SimDisk;
 use crate::text_change::TextChange;
 
 impl SimDisk {
-    /// Loses the entries and votes that a log has got since `earlier`. The snapshot stays, because it is another file.
+    /// Loses the entries that a log has got since `earlier`, and leaves the evidence that the storage of a real node has.
     pub fn lose_log_end(&mut self, group: GroupId, earlier: &SimDisk) {
         let (Some(log), Some(earlier)) = (self.raft_logs.get_mut(&group), earlier.raft_log(group)) else { return };
-        log.entries.retain(|entry| earlier.entries.contains(entry));
-        log.hard_state.clone_from(&earlier.hard_state);
+        lose_entries_above(log, earlier.entries.last().map_or(0, |entry| entry.index));
     }
 
     /// Takes the log, the snapshot and the files of the only region from `earlier`. All other data stays.
@@ -21,9 +21,10 @@ impl SimDisk {
         self.files = earlier.files.copy();
     }
 
-    /// Returns whether the snapshot had the text.
-    pub fn change_snapshot(&mut self, group: GroupId, change: &TextChange) -> bool {
-        let snapshot = self.raft_logs.get_mut(&group).and_then(|log| log.snapshot.as_mut());
-        snapshot.is_some_and(|snapshot| change.apply(&mut snapshot.bytes))
+    /// Changes a text in the snapshot of a group.
+    pub fn change_snapshot(&mut self, group: GroupId, change: &TextChange) {
+        if let Some(snapshot) = self.raft_logs.get_mut(&group).and_then(|log| log.snapshot.as_mut()) {
+            change.apply(&mut snapshot.bytes);
+        }
     }
 }

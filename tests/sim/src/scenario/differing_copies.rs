@@ -3,43 +3,32 @@
 //! The voters must find that in time, and blame no right copy (S18). Then all copies must get the content of the majority, or that which
 //! an operator has chosen. Keys and locks go on meanwhile (L7).
 
+mod causes;
+
 use std::time::Duration;
 
+use hivemind_core::ids::GroupId;
+use hivemind_core::internal::ComparisonFinding;
+use hivemind_core::regions::GLOBAL;
 use memchr::memmem;
 
+use self::causes::{CAUSES, Difference};
 use super::ScenarioRun;
 use super::sick_disks::FILL_TIME;
-use crate::checkers::{Invariant, Violation, content_of, group_by_content};
+use crate::checkers::{Invariant, Violation, content_of, group_by_content, has_record};
 use crate::incidents::Incident;
-use crate::ledger::{Ledger, MarkedPart};
+use crate::ledger::Ledger;
 use crate::network::Slot;
-use crate::text_change::TextChange;
 use crate::world::World;
 
-/// The voters report a difference within this time after the command that caused it, or after the request to compare.
+/// The voters report a difference within this time.
 const REPORT_LIMIT: Duration = Duration::from_secs(10);
 /// All copies are equal within this time after the report.
-const MENDING_LIMIT: Duration = Duration::from_secs(90);
-/// A command reaches all voters within this time.
-const DELIVERY_TIME: Duration = Duration::from_millis(600);
+const MENDING_LIMIT: Duration = Duration::from_secs(60);
+/// An operator repeats a request to compare after this time.
+const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
+/// It is not a multiple of the intervals of the clients, so that some checks fall between their commands.
 const CHECK_INTERVAL: Duration = Duration::from_millis(170);
-
-#[derive(Clone, Copy)]
-enum Cause {
-    /// A command has another effect on a minority of followers.
-    EffectOnFollowers,
-    /// It has another effect on the leader.
-    EffectOnLeader,
-    /// It has another effect on each voter, so no majority agrees.
-    EffectOnAll,
-    /// A voter has stored something wrongly.
-    StoredContent,
-    /// A majority goes back to an older state, and writes other records. Then the minority returns.
-    OtherHistory,
-}
-
-/// The rounds take these in turn, and the seed chooses the first.
-const CAUSES: [Cause; 5] = [Cause::EffectOnFollowers, Cause::StoredContent, Cause::EffectOnLeader, Cause::EffectOnAll, Cause::OtherHistory];
 
 impl ScenarioRun<'_> {
     pub(super) fn run_differing_copies(&mut self) -> Result<(), Violation> {
@@ -53,12 +42,35 @@ impl ScenarioRun<'_> {
             // A difference must also be found if no command follows.
             let is_busy = self.rng.below(3) > 0;
             self.set_busy(is_busy);
-            self.cause_and_mend_difference(&voters, self.in_turn(&CAUSES, rounds))?;
-            self.world.expect_changed_copies(&[]);
+            let difference = self.cause_difference(&voters, self.in_turn(&CAUSES, rounds))?;
+            self.sometimes_restart_a_voter(&voters)?;
+            self.wait_for_mending(&voters, &difference)?;
+            self.check_mended_copies(&voters, &difference)?;
+            self.sometimes_restart_a_voter(&voters)?;
+            self.verify_copies(&voters, GLOBAL)?;
+            self.world.expect_equal_copies();
             rounds += 1;
         }
         self.stop_region_clients();
         Ok(())
+    }
+
+    /// Asks for comparisons until each voter has a new verdict that all copies are equal, and reports nothing else.
+    pub(super) fn verify_copies(&mut self, voters: &[Slot], group: GroupId) -> Result<(), Violation> {
+        let statuses = |world: &World| voters.iter().map(|slot| world.comparison_at(*slot, group)).collect::<Vec<_>>();
+        let before = statuses(&self.world).iter().flatten().map(|status| status.applied).max().unwrap_or_default();
+        let has_confirmed = |world: &World, slot: Slot| {
+            let verdict = world.comparison_at(slot, group).filter(|status| !status.has_difference()).and_then(|status| status.last);
+            verdict.is_some_and(|verdict| verdict.index > before && verdict.finding == ComparisonFinding::Equal)
+        };
+        let end = self.world.now() + MENDING_LIMIT;
+        while self.world.now() < end {
+            self.world.compare_copies(self.rng.sample(voters, 1)[0], group, None)?;
+            if self.wait_until(REQUEST_INTERVAL, |world| voters.iter().all(|slot| has_confirmed(world, *slot)))? {
+                return Ok(());
+            }
+        }
+        Err(self.copies_violation(voters, &format!("no comparison in {group:?} finds the copies equal: {:?}", statuses(&self.world))))
     }
 
     fn set_busy(&mut self, is_busy: bool) {
@@ -69,93 +81,14 @@ impl ScenarioRun<'_> {
         }
     }
 
-    fn cause_and_mend_difference(&mut self, voters: &[Slot], cause: Cause) -> Result<(), Violation> {
-        let Some(leader) = self.world.region_leader() else { return self.run_for(DELIVERY_TIME) };
-        let mut followers = self.rng.sample(voters, voters.len());
-        followers.retain(|slot| *slot != leader);
-        let wrong_text = match cause {
-            Cause::EffectOnFollowers => {
-                followers.truncate(voters.len() / 2);
-                self.world.expect_changed_copies(&followers);
-                let mark = self.change_effect(voters, &followers, b"bb")?;
-                with_letter(&mark, 'b')
-            }
-            Cause::EffectOnLeader => {
-                self.world.expect_changed_copies(&[leader]);
-                self.change_effect(voters, &followers, b"bbbb")?
-            }
-            Cause::EffectOnAll => {
-                self.world.expect_changed_copies(voters);
-                self.change_effect(voters, &followers, b"bcde")?
-            }
-            Cause::StoredContent => self.change_stored_content(voters)?,
-            Cause::OtherHistory => self.fork_history(voters)?,
-        };
-        self.wait_for_mending(voters)?;
-        let region = self.world.observed_region(leader).expect("all copies are whole");
-        if memmem::find(&content_of(&region), wrong_text.as_bytes()).is_some() {
-            return Err(self.world.context(leader).violation(Invariant::S18, format!("all copies have taken the wrong text {wrong_text}")));
+    fn sometimes_restart_a_voter(&mut self, voters: &[Slot]) -> Result<(), Violation> {
+        if self.rng.below(3) > 0 {
+            return Ok(());
         }
-        Ok(())
-    }
-
-    fn write_mark(&mut self) -> Result<String, Violation> {
-        let part = self.rng.sample(&MarkedPart::ALL, 1)[0];
-        self.ledger.as_mut().expect("the scenario has begun").write(part, &mut self.world)
-    }
-
-    /// Writes a mark that ends with these letters on these followers, and waits for the report. Returns the mark of the leader.
-    fn change_effect(&mut self, voters: &[Slot], followers: &[Slot], letters: &[u8]) -> Result<String, Violation> {
-        let mark = self.write_mark()?;
-        for (&slot, &letter) in followers.iter().zip(letters) {
-            self.world.change_commands(slot, Some(TextChange { text: mark.clone(), letter }));
-        }
-        self.wait_for_report(voters)?;
-        Ok(mark)
-    }
-
-    /// Changes the newest mark in the snapshot of a voter, and waits for the report. Returns the wrong text.
-    fn change_stored_content(&mut self, voters: &[Slot]) -> Result<String, Violation> {
-        let slot = self.draw_minority(voters)[0];
-        loop {
-            self.write_mark()?;
-            self.run_for(CHECK_INTERVAL)?;
-            let snapshot = self.world.node(slot).disk.raft_log(hivemind_core::regions::GLOBAL).and_then(|log| log.snapshot.clone());
-            let marks = self.ledger.as_ref().expect("the scenario has begun").marks();
-            let is_stored =
-                |mark: &&String| snapshot.as_ref().is_some_and(|snapshot| memmem::find(&snapshot.bytes, mark.as_bytes()).is_some());
-            let Some(mark) = marks.iter().rev().take(3).find(is_stored).cloned() else { continue };
-            self.world.kill(slot);
-            self.world.change_snapshot(slot, &TextChange { text: mark.clone(), letter: b'b' });
-            self.world.expect_changed_copies(&[slot]);
-            self.world.start(slot)?;
-            self.wait_for_report(voters)?;
-            return Ok(with_letter(&mark, 'b'));
-        }
-    }
-
-    /// Returns a mark that only the history of the minority has.
-    fn fork_history(&mut self, voters: &[Slot]) -> Result<String, Violation> {
-        let minority = self.draw_minority(voters);
-        let majority: Vec<Slot> = voters.iter().copied().filter(|slot| !minority.contains(slot)).collect();
-        self.set_busy(true);
-        // A majority forgets acknowledged writes, so the answers to clients have no order.
-        self.sick_voters = None;
-        self.run_for(DELIVERY_TIME)?;
-        majority.iter().for_each(|slot| self.world.back_up_disk(*slot));
-        let mark = self.write_mark()?;
-        self.run_for_millis(600, 2_000)?;
-        voters.iter().for_each(|slot| self.world.kill(*slot));
-        self.world.forget_region_records();
-        self.world.expect_changed_copies(&minority);
-        for &slot in &majority {
-            self.world.set_region_back(slot);
-            self.world.start(slot)?;
-        }
-        self.wait_until(MENDING_LIMIT, |world| world.region_leader().is_some())?;
-        self.run_for_millis(2_500, 8_000)?;
-        minority.iter().try_for_each(|slot| self.world.start(*slot))?;
-        Ok(mark)
+        self.run_for_millis(0, 1_500)?;
+        let slot = self.rng.sample(voters, 1)[0];
+        self.world.kill(slot);
+        self.world.start(slot)
     }
 
     /// A difference that later commands have removed needs no report.
@@ -166,27 +99,45 @@ impl ScenarioRun<'_> {
         }
         self.wait_until(REPORT_LIMIT, |world| group_by_content(world, voters).is_some())?;
         match group_by_content(&self.world, voters) {
-            Some(groups) if groups.len() == 1 => Ok(()),
-            groups => {
-                let details = format!("no voter has reported within {REPORT_LIMIT:?} that the copies differ: {groups:?}");
-                Err(self.world.context(voters[0]).violation(Invariant::S18, details))
-            }
+            Some(groups) if groups.len() == 1 && !self.world.is_difference_reported() => Ok(()),
+            groups => Err(self.copies_violation(voters, &format!("no voter reports in time that the copies differ: {groups:?}"))),
         }
     }
 
-    fn wait_for_mending(&mut self, voters: &[Slot]) -> Result<(), Violation> {
+    fn wait_for_mending(&mut self, voters: &[Slot], difference: &Difference) -> Result<(), Violation> {
         let end = self.world.now() + MENDING_LIMIT;
+        let mut next_request = self.world.now();
         while group_by_content(&self.world, voters).is_none_or(|groups| groups.len() > 1) {
             if self.world.now() >= end {
-                let problem = format!("the copies do not become equal: {:?}", group_by_content(&self.world, voters));
-                return Err(Violation { invariant: Invariant::S18, ..self.repair_violation(voters, &problem) });
+                let groups = group_by_content(&self.world, voters);
+                return Err(self.copies_violation(voters, &format!("the copies do not become equal: {groups:?}")));
+            }
+            if difference.trusted.is_some() && self.world.now() >= next_request {
+                next_request = self.world.now() + REQUEST_INTERVAL;
+                self.world.compare_copies(voters[0], GLOBAL, difference.trusted)?;
             }
             self.run_for(CHECK_INTERVAL)?;
         }
         Ok(())
     }
-}
 
-fn with_letter(mark: &str, letter: char) -> String {
-    format!("{}{letter}", &mark[..mark.len() - 1])
+    /// The region must have lost the wrong text, and the disks must have kept an acknowledged one.
+    fn check_mended_copies(&self, voters: &[Slot], difference: &Difference) -> Result<(), Violation> {
+        let text = &difference.wrong_text;
+        let region = self.world.observed_region(voters[0]).expect("all copies are whole");
+        if memmem::find(&content_of(&region), text.as_bytes()).is_some() {
+            return Err(self.copies_violation(voters, &format!("all copies have taken the wrong text {text}")));
+        }
+        for &slot in &difference.last_holders {
+            let set_aside = self.world.node(slot).disk.after_pending_writes().logs_with_files(|group| group.slot_number().is_some());
+            if !set_aside.iter().any(|log| has_record(log, text.as_bytes())) {
+                return Err(self.world.context(slot).violation(Invariant::S12, format!("it has not set aside the last copy of {text}")));
+            }
+        }
+        Ok(())
+    }
+
+    fn copies_violation(&self, voters: &[Slot], problem: &str) -> Violation {
+        Violation { invariant: Invariant::S18, ..self.repair_violation(voters, problem) }
+    }
 }

@@ -50,7 +50,7 @@ pub(super) fn setup(seed: u64, mut profile: FaultProfile) -> ChaosSetup {
     let voters = if rng.below(6) == 0 { 5 } else { 3 };
     let mut settings = Settings::default();
     settings.control.voters = voters as usize;
-    settings.raft.snapshot_entries = 16 << rng.below(4);
+    settings.raft.snapshot_entries = 1 << rng.below(3);
     // With slow disks, the clients write too little to fill files.
     profile.max_write_time = profile.max_write_time.min(FaultProfile::default().max_write_time);
     ChaosSetup { settings, profile, voters }
@@ -76,6 +76,8 @@ impl ScenarioRun<'_> {
             self.wait_for_keys_and_locks()?;
             self.read_all_files(&voters);
             self.wait_for_whole_copies(&voters)?;
+            self.verify_copies(&voters, GLOBAL)?;
+            self.verify_copies(&voters, GroupId::CONTROL)?;
             rounds += 1;
         }
         self.stop_region_clients();

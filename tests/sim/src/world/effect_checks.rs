@@ -37,8 +37,11 @@ impl World {
     /// Adds the events that a voter committed to the history, before anything is checked against it.
     pub(super) fn record_committed_events(&mut self, slot: Slot, effects: &[Effect]) -> Result<(), Violation> {
         match self.nodes[slot.index()].kind {
-            NodeKind::Voter => {}
-            NodeKind::RegionHost => return self.record_region(slot),
+            NodeKind::Voter => self.check_comparisons(slot)?,
+            NodeKind::RegionHost => {
+                self.check_comparisons(slot)?;
+                return self.record_region(slot);
+            }
             NodeKind::Host | NodeKind::Subscriber => return Ok(()),
         }
         if !self.checkers.history.has_begun() {

@@ -1,5 +1,7 @@
 //! Records that no recovery may lose, and the operator who recovers a region.
 
+mod comparisons;
+
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput};
@@ -10,7 +12,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 
 use super::{RequestPurpose, World};
-use crate::checkers::{CheckContext, EqualCopiesChecker, Violation};
+use crate::checkers::{CheckContext, Violation};
 use crate::disk::SimDisk;
 use crate::network::Slot;
 use crate::node::SimNode;
@@ -57,16 +59,6 @@ impl World {
             Some(InputAnswer::RegionRecoveryPlan(plan)) => Ok(plan.ok()),
             _ => Ok(None),
         }
-    }
-
-    /// From now on, only these copies of the region may be reported as wrong.
-    pub fn expect_changed_copies(&mut self, changed: &[Slot]) {
-        self.checkers.equal_copies = EqualCopiesChecker::with_changed(changed);
-    }
-
-    /// Whether a node has reported a difference since [`World::expect_changed_copies`].
-    pub fn is_difference_reported(&self) -> bool {
-        self.checkers.equal_copies.is_reported()
     }
 
     /// Tells the checker of S12 what the running groups hold.

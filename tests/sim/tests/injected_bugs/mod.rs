@@ -33,10 +33,13 @@ const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::EndedGroupDeletesCopy, 12),
     (InjectedBug::FilesOfSnapshotRemoved, 3),
     (InjectedBug::ForgetfulVoterStays, 16),
+    (InjectedBug::LostEntriesIgnored, 2),
     (InjectedBug::RenumberedBatch, 24),
     (InjectedBug::ReplacedVoterDeletesCopy, 1),
+    (InjectedBug::ShortVoterStopsWrites, 1),
     (InjectedBug::SingleReporterSuffices, 3),
     (InjectedBug::StuckDiskLeads, 1),
+    (InjectedBug::VerdictIgnored, 2),
 ];
 
 /// All seeds, from the known one on. `--nocapture` shows which one finds the bug.
@@ -238,6 +241,7 @@ bugs! {
     an_accepted_older_config_is_found: AcceptedOlderConfig => S4, after L1;
     a_host_removed_because_it_is_unreachable_is_found: UnreachableHostRemoved => S5;
     a_down_host_without_its_last_config_is_found: LastConfigsDropped => S16;
+    a_report_about_equal_copies_is_found: OtherEffectsCompared => S18;
     an_accepted_frame_from_a_stale_epoch_is_found: AcceptedStaleEpoch => S6;
     a_stale_linearizable_read_is_found: StaleRead => S7;
     an_acknowledgment_before_the_write_is_durable_is_found: EarlyAcknowledgment => S8;
@@ -321,6 +325,27 @@ fn a_host_that_deletes_the_copy_of_an_ended_group_is_found() {
 #[test]
 fn a_voter_that_deletes_the_files_of_its_snapshot_is_found() {
     assert_found_in(Scenario::Region, InjectedBug::FilesOfSnapshotRemoved, &[Invariant::S12]);
+}
+
+#[test]
+fn a_misplaced_block_that_counts_as_intact_is_found() {
+    assert_found_in(Scenario::SickDisks, InjectedBug::UnboundChecksums, &[Invariant::S7, Invariant::S9, Invariant::S18, Invariant::L5]);
+}
+
+#[test]
+fn a_voter_that_ignores_the_lost_end_of_its_log_is_found() {
+    assert_found_in(Scenario::SickDisks, InjectedBug::LostEntriesIgnored, &[Invariant::S2, Invariant::S7, Invariant::S8, Invariant::S9]);
+}
+
+#[test]
+fn one_low_disk_that_stops_keys_and_locks_is_found() {
+    assert_found_in(Scenario::SickDisks, InjectedBug::ShortVoterStopsWrites, &[Invariant::L7]);
+}
+
+#[test]
+fn a_difference_that_is_not_reported_or_not_mended_is_found() {
+    assert_found_in(Scenario::DifferingCopies, InjectedBug::EffectsIgnored, &[Invariant::S18]);
+    assert_found_in(Scenario::DifferingCopies, InjectedBug::VerdictIgnored, &[Invariant::S18]);
 }
 
 /// The first invariant that a seed of `damaged-files` violates with this flaw.

@@ -47,13 +47,13 @@ impl World {
         self.handle_input(slot, MachineInput::DriverFindings { findings }, None)
     }
 
-    /// Changes the commands that a follower gets from now on, so that they have another effect there. `None` ends that.
-    pub fn change_commands(&mut self, slot: Slot, change: Option<TextChange>) {
-        self.nodes[slot.index()].command_change = change.map(Box::new);
+    /// Changes the commands that a follower gets from now on, so that they have another effect there.
+    pub fn change_commands(&mut self, slot: Slot, change: TextChange) {
+        self.nodes[slot.index()].command_change = Some(change.into());
     }
 
-    /// Changes the snapshot of the region on a stopped node. Returns whether it had the text.
-    pub fn change_snapshot(&mut self, slot: Slot, change: &TextChange) -> bool {
-        self.nodes[slot.index()].disk.change_snapshot(self.region, change)
+    /// Changes the snapshot of the region on a stopped node.
+    pub fn change_snapshot(&mut self, slot: Slot, change: &TextChange) {
+        self.nodes[slot.index()].disk.change_snapshot(self.region, change);
     }
 }
