@@ -31,8 +31,10 @@ pub enum DiskUse {
     StartReserve,
     /// Queued events, while another caller has used up the queue.
     QueueReserve,
-    /// Queued events that are set aside.
-    RefusedEvents,
+    /// Why queued events were refused.
+    RefusalReasons,
+    /// What a queue writes to get past its oldest events: it sets refused ones aside, and remembers delivered requests.
+    QueueProgress,
     /// The copies of tables.
     TableCopies,
     /// The Raft logs and snapshots of regions.
@@ -57,8 +59,8 @@ impl DiskUse {
     fn rank(self) -> Rank {
         match self {
             Self::Queue | Self::Syslog | Self::RunOutput | Self::StartReserve => Rank::Bulk,
-            Self::QueueReserve | Self::RefusedEvents | Self::TableCopies => Rank::Preferred,
-            Self::RegionLogs | Self::RecordFiles | Self::Cache | Self::Timeline => Rank::Essential,
+            Self::QueueReserve | Self::RefusalReasons | Self::TableCopies | Self::Timeline => Rank::Preferred,
+            Self::RegionLogs | Self::RecordFiles | Self::Cache | Self::QueueProgress => Rank::Essential,
         }
     }
 }

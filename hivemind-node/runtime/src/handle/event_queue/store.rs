@@ -23,6 +23,8 @@ const MAX_REQUESTS: usize = 16_384;
 const STEP_BYTES: usize = 1 << 20;
 /// The approximate size of an event without its body.
 const EVENT_OVERHEAD: usize = 256;
+/// Replaces the reason of a refusal on a disk that is almost full.
+const SHORT_REASON: &str = "refused";
 
 /// The events of one request.
 pub(super) struct NewEvents {
@@ -183,9 +185,13 @@ impl Store {
 
     /// Like [`Store::confirm`], for events that the region has refused.
     pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
+        // The events only move, and those behind them wait for that. But a reason for each one takes further room.
+        let reason_bytes = (reason.len() * entries.len()) as u64;
+        let has_room = self.budget.check_growth(DiskUse::RefusalReasons, self.set_aside.bytes(), reason_bytes).is_ok();
+        let reason = if has_room { reason } else { SHORT_REASON };
         let refused = |entry: &Entry| SetAside { reason: reason.to_owned(), entry: Some(Entry { request: None, ..entry.clone() }) };
         let refused: Vec<SetAside> = entries.iter().map(refused).collect();
-        self.budget.check_growth(DiskUse::RefusedEvents, self.set_aside.bytes(), refused.iter().map(CheckedOutbox::size_of).sum())?;
+        self.budget.check(DiskUse::QueueProgress, refused.iter().map(CheckedOutbox::size_of).sum())?;
         let moved = self.set_aside.add(&refused).and_then(|()| self.remove(entries));
         self.may_have_duplicates |= moved.is_err();
         moved
@@ -194,7 +200,7 @@ impl Store {
     fn remove(&mut self, entries: &[Entry]) -> io::Result<()> {
         let all: Vec<RequestProgress> = entries.iter().filter_map(|entry| entry.request).collect();
         let requests: Vec<_> = all.chunk_by(|one, next| one.digest == next.digest).filter_map(|parts| parts.last().copied()).collect();
-        let has_room = self.budget.check_growth(DiskUse::QueueReserve, 0, requests.iter().map(CheckedOutbox::size_of).sum());
+        let has_room = self.budget.check(DiskUse::QueueProgress, requests.iter().map(CheckedOutbox::size_of).sum());
         match has_room.and_then(|()| self.finished.add(&requests)) {
             // Only the removal frees the disk. The keys stay in memory.
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
@@ -341,5 +347,22 @@ mod tests {
         assert_eq!(store.length(), QueueLength::new(2, 0));
         store.confirm(&entries).unwrap();
         assert_eq!((store.length(), store.shortage), (QueueLength::new(0, 0), None));
+    }
+
+    #[test]
+    fn refused_events_block_no_others_on_a_disk_that_takes_no_new_ones() {
+        let folder = tempfile::tempdir().unwrap();
+        let budget = DiskBudget::default();
+        let mut store = Store::open(folder.path(), &budget).unwrap();
+        for bytes in [80_000, 80_000, 1] {
+            add(&mut store, "caller", bytes).unwrap();
+        }
+        budget.simulate(16 << 20, 512 << 10);
+        for _ in 0..2 {
+            let entries = store.oldest(1).unwrap();
+            store.refuse(&entries, "no stream").unwrap();
+        }
+        assert!(store.set_aside().unwrap().map(|item| item.unwrap().reason).eq(["no stream", SHORT_REASON]));
+        assert_eq!(store.oldest(1).unwrap()[0].event.body.len(), 1);
     }
 }

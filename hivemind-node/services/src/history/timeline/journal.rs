@@ -112,9 +112,10 @@ impl Journal {
     }
 
     fn write(&self, file: &mut JournalFile, now: Timestamp, budget: &DiskBudget) -> io::Result<()> {
+        let held = std::fs::metadata(&file.path).map_or(0, |found| found.len());
         let lines = |entries: &[Arc<TimelineEntry>]| -> io::Result<String> {
             let lines = entries.iter().map(|entry| Ok(serde_json::to_string(entry)? + "\n")).collect::<io::Result<String>>()?;
-            budget.check(DiskUse::Timeline, lines.len() as u64)?;
+            budget.check_growth(DiskUse::Timeline, held, lines.len() as u64)?;
             Ok(lines)
         };
         let mut saved = file.saved;
