@@ -6,6 +6,7 @@ use crate::file_jobs::{Outcome, start_job};
 use crate::region::state::RegionState;
 use crate::state::digest::{ContentDigest, RegionScan};
 use crate::storage::Files;
+use crate::stream::Stream;
 
 /// What one job reads, in bytes. With one job for each tick, this limits the load on the disk.
 const JOB_BYTES: u64 = 16 << 20;
@@ -34,7 +35,7 @@ impl Digester {
             files: region.jobs.as_ref().map(|jobs| Arc::clone(&jobs.files)),
             stage: Stage::Resting(Box::new(RegionScan::new(region.data.clone()))),
             read_bytes: 0,
-            all_bytes: region.bytes(),
+            all_bytes: region.data.streams.values().map(Stream::scan_cost).sum(),
         }
     }
 
@@ -42,7 +43,7 @@ impl Digester {
     pub fn poll(&mut self) -> Option<&ContentDigest> {
         if let Stage::Reading(outcome) = &self.stage {
             self.stage = match outcome.get()?.clone() {
-                Ok(scan) => self.stage_after(scan),
+                Ok(scan) => self.stage_after(scan, JOB_BYTES),
                 Err(_panic) => Stage::Finished(ContentDigest::unread()),
             };
         }
@@ -58,7 +59,7 @@ impl Digester {
     fn read_next(&mut self, mut scan: Box<RegionScan>) -> Stage {
         let Some(files) = &self.files else {
             scan.advance(INLINE_BYTES);
-            return self.stage_after(scan);
+            return self.stage_after(scan, INLINE_BYTES);
         };
         Stage::Reading(start_job(files, move |_| {
             scan.advance(JOB_BYTES);
@@ -66,15 +67,15 @@ impl Digester {
         }))
     }
 
-    fn stage_after(&mut self, scan: Box<RegionScan>) -> Stage {
-        self.read_bytes = scan.read_bytes();
+    fn stage_after(&mut self, scan: Box<RegionScan>, budget: u64) -> Stage {
+        self.read_bytes += budget;
         match scan.digest() {
             Some(digest) => Stage::Finished(digest.clone()),
             None => Stage::Resting(scan),
         }
     }
 
-    /// The size of the records that it has read, and of all. In bytes.
+    /// About how much it has read, and all that it must read. In bytes, with a fixed amount for each entry.
     pub fn progress(&self) -> (u64, u64) {
         (self.read_bytes.min(self.all_bytes), self.all_bytes)
     }

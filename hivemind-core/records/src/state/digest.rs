@@ -152,13 +152,11 @@ pub(crate) struct RegionScan {
     /// Has the finished streams. The shared part comes last.
     digest: ContentDigest,
     current: Option<StreamScan>,
-    /// The size of the records of the finished streams.
-    finished_bytes: u64,
 }
 
 impl RegionScan {
     pub(crate) fn new(data: RegionData) -> Self {
-        RegionScan { data, digest: ContentDigest::unread(), current: None, finished_bytes: 0 }
+        RegionScan { data, digest: ContentDigest::unread(), current: None }
     }
 
     /// Reads about `budget` bytes.
@@ -171,7 +169,6 @@ impl RegionScan {
                 self.current = Some(scan);
                 return;
             }
-            self.finished_bytes += scan.record_bytes;
             self.digest.streams.insert(name.clone(), scan.digest);
         }
         self.digest.shared = Some(hash_of_shared(&self.data));
@@ -180,10 +177,5 @@ impl RegionScan {
     /// `None` until the scan has ended.
     pub(crate) fn digest(&self) -> Option<&ContentDigest> {
         self.digest.shared.is_some().then_some(&self.digest)
-    }
-
-    /// The size of the records that it has read, in bytes.
-    pub(crate) fn read_bytes(&self) -> u64 {
-        self.finished_bytes + self.current.as_ref().map_or(0, |scan| scan.record_bytes)
     }
 }

@@ -180,11 +180,14 @@ impl Stream {
 
         for (record, attributes) in page.records.into_iter().filter(|(record, _)| revisions.contains(record.revision)) {
             let own = self.records.map.get(&record.revision)?;
-            if own.as_ref().map(content_of).transpose()? == Some(hash_of_record(&record, attributes)) {
-                continue;
+            match &own {
+                None => correction.has_changed = true,
+                Some(own) if content_of(own)? != hash_of_record(&record, attributes) => {
+                    correction = Correction { has_changed: true, has_dropped: true };
+                }
+                Some(own) if self.last_end_of(&own.head)? != self.last_end_of(&record)? => {}
+                Some(_) => continue,
             }
-            correction.has_changed = true;
-            correction.has_dropped |= own.is_some();
             let ordinal = own.map_or_else(|| self.ordinal_of_missing(record.revision), |own| own.ordinal);
             self.records.map.insert(record.revision, StoredRecord::new(ordinal, record, attributes))?;
         }

@@ -2,6 +2,7 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
+use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Stream;
@@ -24,13 +25,24 @@ pub(crate) struct StreamDigest {
     pub(crate) indexes: Option<u64>,
 }
 
-/// Leaves out the stored end of the lifetime. It depends on when a copy was last loaded or repaired; the map of lifetimes has the real one.
+/// Covers what never changes in a record, so not its [end](Stream::last_end_of).
 pub(super) fn hash_of_record(record: &Record, attributes: Attributes) -> u64 {
     let Record { revision, subject, body, author, time, expires: _, is_deletion } = record;
     hash_of(&(revision, subject, body, author, time, is_deletion, attributes.at(*revision)))
 }
 
 impl Stream {
+    /// The end in a stored record, if readers see it. While a lifetime runs, its map has the end, and each voter may store another one.
+    pub(super) fn last_end_of(&self, record: &Record) -> Result<Option<Timestamp>, ReadError> {
+        let Some(end) = record.expires else { return Ok(None) };
+        Ok(self.lifetimes.end_of(record.revision)?.is_none().then_some(end))
+    }
+
+    /// About the budget that a whole scan spends.
+    pub(crate) fn scan_cost(&self) -> u64 {
+        self.bytes + ENTRY_COST * self.counts().iter().sum::<u64>()
+    }
+
     /// The pattern names each field, so that a new one cannot be forgotten.
     fn hash_of_head(&self) -> u64 {
         let Stream {
@@ -116,8 +128,6 @@ impl Position {
 #[derive(Clone)]
 pub(crate) struct StreamScan {
     pub(crate) digest: StreamDigest,
-    /// The size of the records so far, as the limits count it.
-    pub(crate) record_bytes: u64,
     max_ranges: usize,
     /// The indexes that are left, the current one last. The records follow them.
     indexes: Vec<Index>,
@@ -135,7 +145,7 @@ impl StreamScan {
         }
         let unread = records.missing.revisions.without(&records.lost);
         let digest = StreamDigest { head: stream.hash_of_head(), records: RangeSums::default(), unread, indexes: Some(0) };
-        StreamScan { digest, record_bytes: 0, max_ranges, indexes, position: Position::default(), last_read: Revision(0) }
+        StreamScan { digest, max_ranges, indexes, position: Position::default(), last_read: Revision(0) }
     }
 
     /// Reads about `budget` bytes, and subtracts them. Returns whether the digest is finished.
@@ -161,9 +171,11 @@ impl StreamScan {
                 let attributes = stored.attributes;
                 let record = stored.load_once()?;
                 self.digest.records.add(*revision, hash_of_record(&record, attributes), self.max_ranges);
+                if let Some(end) = stream.last_end_of(&record)? {
+                    self.digest.records.add(*revision, hash_of(&(revision, end)), self.max_ranges);
+                }
             }
             self.last_read = *revision;
-            self.record_bytes += size;
             Ok(size)
         })
     }

@@ -34,7 +34,7 @@ fn a_digest_depends_neither_on_files_nor_on_its_steps_nor_on_later_writes() {
     work(&mut [&mut one], 50, &mut rng);
     one.settle();
     assert_eq!(digester.poll(), Some(&expected));
-    assert_eq!(digester.progress(), (other.region.bytes(), other.region.bytes()));
+    assert!(matches!(digester.progress(), (done, all) if done == all && all > other.region.bytes()));
 
     let steps = (0..10_000).position(|_| {
         scan.advance(1);
