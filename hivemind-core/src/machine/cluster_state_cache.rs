@@ -48,6 +48,17 @@ fn restore_event_log(cache: &[(Bytes, Bytes)], identity: &Identity, ctx: &Contex
     if identity.node != NodeId::NONE && !cluster_state.scope().is_valid_for(identity.node) {
         return Err(Report::CacheDamaged("the cluster state belongs to a former membership"));
     }
+    let events = apply_events(cache, &mut cluster_state);
+    let mut log = EventLog::new(cluster_state, ctx.settings.events.tail_bytes);
+    log.restore_history(events);
+    if let Some(Ok(checkpoint)) = value(&CHECKPOINT_KEY).map(|value| codec::decode::<Checkpoint, MAX_CACHE_ENTRY>(value)) {
+        log.add_checkpoint(checkpoint);
+    }
+    Ok(Some(log))
+}
+
+/// Applies the events that follow the saved cluster state. Returns all events in the cache.
+pub(super) fn apply_events(cache: &[(Bytes, Bytes)], cluster_state: &mut ClusterState) -> Vec<LogEvent> {
     let events = cache.iter().filter(|(key, _)| key.first() == Some(&b'e'));
     let events: Vec<LogEvent> = events.filter_map(|(_, value)| codec::decode::<LogEvent, MAX_CACHE_ENTRY>(value).ok()).collect();
     for logged in &events {
@@ -55,12 +66,7 @@ fn restore_event_log(cache: &[(Bytes, Bytes)], identity: &Identity, ctx: &Contex
             break;
         }
     }
-    let mut log = EventLog::new(cluster_state, ctx.settings.events.tail_bytes);
-    log.restore_history(events);
-    if let Some(Ok(checkpoint)) = value(&CHECKPOINT_KEY).map(|value| codec::decode::<Checkpoint, MAX_CACHE_ENTRY>(value)) {
-        log.add_checkpoint(checkpoint);
-    }
-    Ok(Some(log))
+    events
 }
 
 pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox) {

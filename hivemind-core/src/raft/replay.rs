@@ -6,9 +6,9 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_records::StreamName;
 use hivemind_records::internal::{leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend};
 use hivemind_records::store::{File, Files, ReadError};
+use hivemind_records::{RegionState, StreamName};
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, Snapshot};
 use thiserror::Error;
@@ -77,6 +77,8 @@ pub(crate) struct Replayed {
     pub(crate) time: Timestamp,
     /// The streams that are left out, because their damage cannot be mended.
     pub(crate) damaged_streams: Vec<StreamName>,
+    /// The number of records that cannot be read, with all records of these streams.
+    pub(crate) lost_records: u64,
 }
 
 pub(crate) enum ReplayError {
@@ -91,7 +93,7 @@ pub(crate) enum ReplayError {
 /// A [`StoredLog`], with the type of its state erased.
 pub(crate) trait Replay {
     fn end(&self) -> CopyEnd;
-    /// The entries at which a replay can end. The first one is that of the snapshot.
+    /// The entries at which a replay can end. They begin with the last entry in the snapshot.
     fn range(&self) -> RangeInclusive<u64>;
     /// Applies the entries up to `last`. Records that cannot be read count as lost.
     fn run(&self, last: u64, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<Replayed, ReplayError>;
@@ -135,6 +137,10 @@ fn in_applied_order(entries: Vec<Entry>) -> Vec<(u64, EntryContent)> {
     ordered
 }
 
+fn record_count(region: &RegionState) -> u64 {
+    region.streams().map(|stream| stream.records).sum()
+}
+
 impl<S: StateMachine> Replay for StoredLog<S> {
     fn end(&self) -> CopyEnd {
         let last_change = self.state.region().map_or(self.state.position().0, |region| region.revision().0);
@@ -158,12 +164,17 @@ impl<S: StateMachine> Replay for StoredLog<S> {
                 mark_missing_as_lost(region);
             }
         }
+        let records_before = state.region().map_or(0, record_count);
         let damaged_streams = state.region_mut().map(leave_out_damaged_streams).unwrap_or_default();
+        let lost_records = state.region().map_or(0, |region| {
+            let left_out = records_before - record_count(region);
+            left_out + region.losses().map(|loss| loss.records).sum::<u64>()
+        });
         let time = state.log_time();
         let mut encoder = state.encoder();
         let files = encoder.prepare_backup().map_err(ReplayError::Unreadable)?;
         let mut snapshot = Vec::new();
         let _complete = encoder.encode_next(usize::MAX, &mut snapshot);
-        Ok(Replayed { snapshot: snapshot.into(), files, time, damaged_streams })
+        Ok(Replayed { snapshot: snapshot.into(), files, time, damaged_streams, lost_records })
     }
 }

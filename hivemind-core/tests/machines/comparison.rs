@@ -139,9 +139,10 @@ fn without_a_majority_nothing_stops_until_an_operator_chooses() {
 fn a_voter_that_returns_decides_between_two_copies() {
     let mut net = cluster();
     falsify_value(&mut net, ["altered", SENT]);
+    let absent = nodes(&net, &["v3"]);
     net.kill("v3");
     let found = verify(&mut net, GLOBAL, None);
-    assert_eq!((found.finding, found.unchecked), (ComparisonFinding::Undecided, nodes(&net, &["v3"])));
+    assert_eq!((found.finding, found.unchecked), (ComparisonFinding::Undecided, absent));
     net.restart("v3");
     net.run(seconds(10));
     assert_mended(&mut net, SENT);

@@ -120,6 +120,7 @@ fn a_damaged_folder_gives_all_that_can_be_read_and_stays_as_it_is() {
         fs::remove_file(older).unwrap();
     }
     flip_bit(&host.path("data/identity"), 60);
+    fs::remove_dir_all(host.path("data/snapshots")).unwrap();
     fs::create_dir_all(host.path("data/damaged/1-1")).unwrap();
     fs::rename(host.path("data/groups"), host.path("data/damaged/1-1/groups")).unwrap();
 

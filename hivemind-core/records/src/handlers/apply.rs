@@ -6,7 +6,7 @@ use hivemind_types::wire::run::RunId;
 
 use super::{losses, queued_writes, transaction};
 use crate::file_jobs::FileJobs;
-use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, StreamConfig, StreamName};
+use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, Run, StreamConfig, StreamName};
 use crate::request::error::Fault;
 use crate::request::operations::ConfirmDate;
 use crate::request::retry::RequestStep;
@@ -243,6 +243,8 @@ impl Applier<'_> {
     /// Writes the records about changed runs.
     fn record_runs(&mut self, effects: RunEffects, now: Timestamp) -> Result<(), Fault> {
         for id in effects.changed {
+            let run = self.data.runs.run(id).map(Run::summary);
+            self.data.streams.note_effect(&run.map(|run| (run.id, run.expires, run.active, run.succeeded, run.failed, &run.cancellation)));
             self.data.streams.note_change(RegionTopic::Run(id));
         }
         if effects.records.is_empty() {

@@ -63,6 +63,7 @@ pub(crate) fn apply(data: &mut RegionData, batch: QueuedBatch, now: Timestamp) -
         data.streams.change(&stream, |stream| stream.write_queued(new, &author, &mut last, now))?;
         data.finish_writes(&stream, last)?;
         data.queues.add_written(&host, ids, now);
+        data.streams.note_effect(&(&host, first, data.queues.written_from(&host, first)));
     }
     Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
 }

@@ -1,5 +1,8 @@
 //! A fast hash of what a command has changed. It finds accidents, and does not resist an attacker.
 
+use hivemind_types::wire::codec;
+use serde::Serialize;
+
 /// An odd number, so that the multiplication loses no bit.
 const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
 
@@ -37,6 +40,15 @@ impl EffectHash {
             hash = hash.number(u64::from_le_bytes(*word));
         }
         hash.number(rest.iter().fold(0, |word, byte| (word << 8) | u64::from(*byte)))
+    }
+
+    /// Adds the encoding of a value. That allocates, so it is not for each record.
+    pub(crate) fn value(self, value: &impl Serialize) -> Self {
+        self.bytes(&codec::encode(value))
+    }
+
+    pub(crate) fn finish(self) -> u64 {
+        self.0
     }
 
     /// Adds the hash to a wrapping sum. The difference of two such sums covers the effects between them.

@@ -176,7 +176,7 @@ impl RegionState {
 /// differ until then.
 pub fn effects_of(region: &RegionState) -> Option<u64> {
     let streams = &region.data.streams;
-    (streams.rules() >= Rules::Paced).then(|| streams.effects())
+    (streams.rules() >= Rules::Paced).then(|| streams.effects().wrapping_add(region.data.receipts.effects()))
 }
 
 impl Default for RegionState {

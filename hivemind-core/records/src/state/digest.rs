@@ -87,11 +87,6 @@ impl ContentDigest {
         self.shared.is_some() && self.streams.values().all(|stream| stream.indexes.is_some() && stream.unread.is_empty())
     }
 
-    /// A short form that equal copies share. `None` unless the digest is complete.
-    pub fn fingerprint(&self) -> Option<u64> {
-        self.is_complete().then(|| hash_of(self))
-    }
-
     /// Whether both copies could read the places of a difference, and are equal there.
     pub fn agrees_on(&self, other: &ContentDigest, difference: &Difference) -> bool {
         let agrees_on_stream = |(name, revisions): (&StreamName, &RevisionSet)| {

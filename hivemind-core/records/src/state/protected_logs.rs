@@ -32,6 +32,7 @@ impl ProtectedLogs {
         } else {
             self.names.remove(&name);
         }
+        streams.note_effect(&(&name, self.names.contains(&name)));
         streams.note_change(RegionTopic::Stream(name));
         Ok(())
     }

@@ -93,6 +93,11 @@ impl Receipts {
         self.sweep(now);
     }
 
+    /// Changes with each receipt that is added or forgotten.
+    pub(crate) fn effects(&self) -> u64 {
+        self.steps.hash_of_end()
+    }
+
     /// Leaves out the texts of refusals, because each release may word them in its own way.
     pub(super) fn content_hash(&self) -> u64 {
         let steps = self.steps.iter().map(|(key, time, Receipt { result, refused_attempt })| {

@@ -3,6 +3,8 @@
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize, Serializer};
 
+use crate::model::effect_hash::EffectHash;
+
 /// About the memory of an entry without its bytes.
 const ENTRY_BYTES: u64 = 128;
 
@@ -39,6 +41,12 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
 
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// A hash of the number of entries, and of the key and the time of the newest one.
+    pub(super) fn hash_of_end(&self) -> u64 {
+        let (key, time) = self.entries.back().map_or((0, 0), |(key, time, _)| (*key, *time));
+        EffectHash::new(self.entries.len() as u64).bytes(&key.to_le_bytes()).number(time).finish()
     }
 
     pub(super) fn oldest_time(&self) -> Option<u64> {

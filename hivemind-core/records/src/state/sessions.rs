@@ -141,6 +141,7 @@ impl Sessions {
                 let record = NewRecord { lifetime_ms, ..NewRecord::new(key_of(id), body.into()) };
                 streams.change(&table, |stream| stream.write(vec![record], author, &mut last, now))?;
                 self.terms.0.insert(id, Terms { revision: last, lifetime_ms, lock_delay_ms, deletes_keys, tie });
+                streams.note_effect(&(self.terms(id), owner));
                 if let Some(owner) = owner {
                     self.owners.insert(id, owner);
                 }

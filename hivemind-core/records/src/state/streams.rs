@@ -5,6 +5,7 @@
 use std::ops::Deref;
 
 use hivemind_types::time::Timestamp;
+use serde::Serialize;
 
 use super::revisions::Revisions;
 use crate::model::clock_jumps::ClockJumps;
@@ -34,7 +35,7 @@ pub(crate) struct Streams {
     consumer_bytes: u64,
     /// What has changed since [`Streams::take_changes`].
     changes: Vec<RegionTopic>,
-    /// The sum of the changes of [`Stream::effects`] since this node has loaded the region.
+    /// The sum of the hashes of all changes since this node has loaded the region.
     effects: u64,
 }
 
@@ -97,6 +98,7 @@ impl Streams {
         for name in self.names() {
             self.by_name[&name].clock_jumps = jumps.clone();
         }
+        self.note_effect(&jumps);
         self.clock_jumps = jumps;
     }
 
@@ -109,6 +111,11 @@ impl Streams {
         let mut sum = self.effects;
         EffectHash::new(self.revision().0).number(self.len() as u64).number(self.consumer_bytes).add_to(&mut sum);
         sum
+    }
+
+    /// Adds what a command has stored besides records to [`Streams::effects`].
+    pub(crate) fn note_effect(&mut self, stored: &impl Serialize) {
+        EffectHash::new(self.revision().0).value(stored).add_to(&mut self.effects);
     }
 
     pub(crate) fn are_consumers_full(&self) -> bool {
@@ -155,7 +162,11 @@ impl Streams {
             self.changes.extend(unblocked.map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())));
         }
         self.bytes = self.bytes + stream.bytes() - bytes_before;
-        self.effects = self.effects.wrapping_add(stream.effects().wrapping_sub(effects_before));
+        // Voters may differ in the calls that change nothing.
+        let effects = stream.effects().wrapping_sub(effects_before);
+        if effects != 0 {
+            EffectHash::new(effects).bytes(name.as_str().as_bytes()).add_to(&mut self.effects);
+        }
         changed
     }
 
@@ -170,6 +181,8 @@ impl Streams {
         let before = size(self);
         let changed = self.change(&stream, |stream| change(stream, &consumer))?;
         self.consumer_bytes = self.consumer_bytes + size(self) - before;
+        let hash = self.get(&stream).and_then(|stream| stream.consumers.get(&consumer)).map(Consumer::hash);
+        self.note_effect(&(&stream, &consumer, hash));
         self.changes.push(RegionTopic::Consumer(stream, consumer));
         Ok(changed)
     }
@@ -223,12 +236,14 @@ impl Streams {
         if self.rules >= Rules::Sessions {
             stream.begin_key_state();
         }
+        self.note_effect(&(&name, stream.config));
         self.by_name.insert(name.clone(), stream);
         self.changes.push(RegionTopic::Stream(name));
     }
 
     pub(crate) fn delete(&mut self, name: StreamName) -> Result<(), Refusal> {
         let deleted = self.by_name.remove(&name).ok_or_else(|| Refusal::NoSuchStream { stream: name.clone() })?;
+        self.note_effect(&name);
         self.bytes -= deleted.bytes();
         self.consumer_bytes -= deleted.consumer_bytes();
         self.changes.push(RegionTopic::Stream(name));
@@ -262,6 +277,7 @@ impl Streams {
     }
 
     pub(super) fn postpone(&mut self, pause_ms: u64) {
+        self.note_effect(&pause_ms);
         for name in self.names() {
             self.by_name[&name].postpone(pause_ms);
         }

@@ -16,6 +16,7 @@ use super::pending::{Pending, PendingRecords, PendingState, record_size};
 use super::record_chunk::SharedRecord;
 use super::record_map::Records;
 use super::stored::StoredRecord;
+use crate::model::effect_hash::EffectHash;
 use crate::model::{
     ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, ReaderSecret, Record, Revision, RevisionSet, SHORT_BYTES,
     Settlement, StreamName, SubjectFilter,
@@ -98,6 +99,13 @@ impl Consumer {
     pub(crate) fn configure(&mut self, config: ConsumerConfig) {
         let secret = config.secret.or_else(|| self.config.secret.take());
         self.config = ConsumerConfig { secret, ..config };
+    }
+
+    /// A hash for the running digest. Its cost does not grow with the records.
+    pub(crate) fn hash(&self) -> u64 {
+        let Consumer { config, cursor, pending, next_due, known_removed, gaps, failed, is_caught_up } = self;
+        let position = (cursor, is_caught_up, known_removed, gaps, next_due);
+        EffectHash::new(pending.hash()).value(&(config, position, failed.len(), failed.back())).finish()
     }
 
     /// The size that counts for limits.

@@ -10,6 +10,7 @@ use hivemind_types::wire::imbl_serde;
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::model::effect_hash::EffectHash;
 use crate::model::{Revision, Subject};
 
 /// The approximate size of a pending or failed record without its subject, in bytes.
@@ -62,6 +63,16 @@ impl Pending {
         }
     }
 
+    fn hash(&self, revision: Revision) -> u64 {
+        let hash = EffectHash::new(revision.0).number(self.attempts.into());
+        let hash = match &self.state {
+            PendingState::Waiting => hash,
+            PendingState::Delayed { until } => hash.number(until.0),
+            PendingState::Delivered { reader, until } => hash.number(until.0).bytes(reader.as_bytes()),
+        };
+        hash.finish()
+    }
+
     fn due_at(&self) -> Option<Timestamp> {
         match self.state {
             PendingState::Waiting => None,
@@ -80,6 +91,8 @@ pub(crate) struct PendingRecords {
     ready: OrdSet<Revision>,
     delivered: usize,
     bytes: u64,
+    /// The XOR of the hashes of all records.
+    hash: u64,
 }
 
 impl PendingRecords {
@@ -94,6 +107,10 @@ impl PendingRecords {
 
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    pub(crate) fn hash(&self) -> u64 {
+        self.hash
     }
 
     pub(crate) fn get(&self, revision: Revision) -> Option<&Pending> {
@@ -119,6 +136,7 @@ impl PendingRecords {
         if let Some(old) = self.records.remove(&revision) {
             self.delivered -= usize::from(old.is_delivered());
             self.bytes -= record_size(&subject);
+            self.hash ^= old.hash(revision);
             if let Some(due) = old.due_at() {
                 self.by_time.remove(&(due, revision));
             }
@@ -127,6 +145,7 @@ impl PendingRecords {
         if let Some(new) = new {
             self.delivered += usize::from(new.is_delivered());
             self.bytes += record_size(&subject);
+            self.hash ^= new.hash(revision);
             self.by_time.extend(new.due_at().map(|due| (due, revision)));
             self.by_subject.insert((subject.clone(), new.stage(), revision));
             self.records.insert(revision, new);

@@ -5,6 +5,7 @@ mod churn;
 mod clock_jumps;
 mod consumers;
 mod digests;
+mod effects;
 mod files;
 mod history;
 mod long_keys;

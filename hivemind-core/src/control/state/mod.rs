@@ -23,6 +23,7 @@ pub mod legacy;
 pub(super) mod member_updates;
 mod neighborhoods;
 mod placement;
+mod rebuilt;
 mod recovery;
 mod regions;
 mod replication;

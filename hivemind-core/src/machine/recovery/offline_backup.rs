@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use hivemind_records::store::{File, Files};
 use thiserror::Error;
 
@@ -16,10 +17,12 @@ use crate::control::ReplicatedState;
 use crate::copies::stored_copy::{FoundLog, StoredCopy};
 use crate::ids::GroupId;
 use crate::keys::Keys;
-use crate::raft::StateMachine as _;
+use crate::machine::cluster_state_cache;
 use crate::raft::entry_panic::CONTROL_PLANE_NAME;
-use crate::raft::replay::{EntryFault, ReplayError};
+use crate::raft::replay::{EntryFault, ReplayError, Replayed};
+use crate::raft::{SnapshotEncoder as _, StateMachine as _};
 use crate::regions::GLOBAL;
+use crate::storage::cached_cluster_state;
 use crate::time::Timestamp;
 use crate::wire::region::RegionName;
 
@@ -32,7 +35,7 @@ pub struct OfflineChoice {
     pub copy: Option<String>,
 }
 
-/// Why there is no backup.
+/// Why a backup cannot be created.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum OfflineError {
@@ -53,6 +56,8 @@ pub enum OfflineError {
 pub struct SavedGroup {
     /// The region, or [`CONTROL_PLANE_NAME`].
     pub name: String,
+    /// The id of the copy.
+    pub copy: String,
     /// See [`FoundLog::place`].
     pub place: String,
     /// The last entry in the backup.
@@ -67,7 +72,7 @@ pub struct OfflineBackup {
     pub backup: Backup,
     /// The files of records that they name.
     pub files: Vec<Arc<dyn File>>,
-    /// Their sources.
+    /// Where each group has come from.
     pub saved: Vec<SavedGroup>,
     /// What the backup lacks, except for whole regions and lost records: it shows these itself.
     pub missing: Vec<String>,
@@ -75,6 +80,8 @@ pub struct OfflineBackup {
     pub unused: BTreeMap<String, String>,
     choice: OfflineChoice,
     copies: Vec<StoredCopy>,
+    /// The state of the control plane as far as the newest cache has it, and the place of that cache.
+    cached: Option<(ReplicatedState, String)>,
 }
 
 impl OfflineBackup {
@@ -91,7 +98,19 @@ impl OfflineBackup {
         missing.dedup();
         let unused = copies.iter().rev().map(|copy| (copy.id.clone(), copy.place.clone())).collect();
         let backup = Backup { snapshots: BTreeMap::new() };
-        OfflineBackup { backup, files: Vec::new(), saved: Vec::new(), missing, unused, choice, copies }
+        OfflineBackup { backup, files: Vec::new(), saved: Vec::new(), missing, unused, choice, copies, cached: None }
+    }
+
+    /// Offers the cache of a folder, in case the log of the control plane is damaged.
+    pub fn add_cache(&mut self, place: String, cache: &[(Bytes, Bytes)]) {
+        let Some(mut cluster_state) = cached_cluster_state(cache) else { return };
+        let events = cluster_state_cache::apply_events(cache, &mut cluster_state);
+        let time = events.last().map(|event| event.time()).unwrap_or_default();
+        if let Some(state) = ReplicatedState::rebuilt(cluster_state, time)
+            && self.cached.as_ref().is_none_or(|(known, _)| known.position() < state.position())
+        {
+            self.cached = Some((state, place));
+        }
     }
 
     /// Adds all groups, and returns the state of the cluster. It reads all files of records, and creates replacements for damaged ones.
@@ -99,22 +118,57 @@ impl OfflineBackup {
     /// # Errors
     /// [`OfflineError`].
     pub fn assemble(&mut self, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<ClusterState, OfflineError> {
-        let is_known_copy = self.choice.copy.as_ref().is_some_and(|id| self.unused.contains_key(id));
-        self.add_group(GroupId::CONTROL, CONTROL_PLANE_NAME, files, keys)?;
-        let control = self.backup.snapshots.get(&GroupId::CONTROL).and_then(|snapshot| ReplicatedState::decode(snapshot).ok());
-        let state = control.ok_or(OfflineError::NoControlPlane)?.cluster_state;
+        let state = self.add_control_plane(files, keys)?;
         self.add_group(GLOBAL, RegionName::GLOBAL, files, keys)?;
         for (group, region) in state.regions() {
             self.add_group(*group, region.name.as_str(), files, keys)?;
+        }
+        for copy in &self.copies {
+            if self.unused.remove(&copy.id).is_some() {
+                self.missing.push(format!("the backup lacks {}: the cluster does not have its region", copy.place));
+            }
         }
 
         if let Some(name) = self.choice.stop_before.keys().find(|name| self.saved.iter().all(|group| group.name != **name)) {
             return Err(OfflineError::UnknownRegion(name.clone()));
         }
         match &self.choice.copy {
-            Some(id) if !is_known_copy || self.unused.contains_key(id) => Err(OfflineError::UnknownCopy(id.clone())),
+            Some(id) if self.saved.iter().all(|group| group.copy != *id) => Err(OfflineError::UnknownCopy(id.clone())),
             _ => Ok(state),
         }
+    }
+
+    fn add_control_plane(&mut self, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<ClusterState, OfflineError> {
+        // The folder of a plain host has only a cache.
+        if self.copies.is_empty() {
+            return Err(OfflineError::NoControlPlane);
+        }
+        let known_gaps = self.missing.len();
+        self.add_group(GroupId::CONTROL, CONTROL_PLANE_NAME, files, keys)?;
+        let logged = self.backup.snapshots.get(&GroupId::CONTROL).and_then(|snapshot| ReplicatedState::decode(snapshot).ok());
+        let is_damaged = logged.is_none() || self.missing.len() > known_gaps;
+        let may_use_cache = is_damaged && !self.choice.stop_before.contains_key(CONTROL_PLANE_NAME);
+        match self.cached.take() {
+            Some((cached, place)) if may_use_cache && logged.as_ref().is_none_or(|logged| logged.position() < cached.position()) => {
+                self.missing.truncate(known_gaps);
+                Ok(self.use_cached(cached, &place))
+            }
+            _ => Ok(logged.ok_or(OfflineError::NoControlPlane)?.cluster_state),
+        }
+    }
+
+    /// Replaces the control plane, which is the only group so far.
+    fn use_cached(&mut self, cached: ReplicatedState, place: &str) -> ClusterState {
+        let cluster_state = cached.cluster_state.clone();
+        let mut snapshot = Vec::new();
+        let _complete = cached.encoder().encode_next(usize::MAX, &mut snapshot);
+        self.backup.snapshots.insert(GroupId::CONTROL, snapshot.into());
+        self.saved.clear();
+        self.missing.push(format!(
+            "the log of the control plane is damaged or missing, so the state of the cluster comes from {place}. It lacks the join tokens, \
+             the absent hosts, and perhaps the last changes"
+        ));
+        cluster_state
     }
 
     /// Takes the copies of a group out of the list, the best one first. A region has another group after each recovery.
@@ -124,7 +178,7 @@ impl OfflineBackup {
         let is_chosen = |copy: &StoredCopy| self.choice.copy.as_ref() == Some(&copy.id);
         if copies.iter().any(is_chosen) {
             copies.retain(is_chosen);
-            // The copy in use can have the same id as one that was just set aside, and needs no selection.
+            // The copy in use can have the same id as a differing copy, and needs no selection.
             copies.sort_by_key(|copy| !copy.differs);
         }
         copies.sort_by_key(|copy| Reverse((copy.group, copy.replay.end())));
@@ -137,11 +191,13 @@ impl OfflineBackup {
         let end = newest.replay.end();
         let last_entry = self.last_entry(name, end.index);
         // An older snapshot of the same log can reach further back.
-        let Some(copy) = copies.iter().find(|copy| copy.replay.end() == end && copy.replay.range().contains(&last_entry)) else {
+        let equals = copies.iter().filter(|copy| copy.id == newest.id && copy.replay.end() == end && copy.differs == newest.differs);
+        let Some((copy, result)) = least_damaged(equals.filter(|copy| copy.replay.range().contains(&last_entry)), last_entry, files, keys)
+        else {
             return Err(OfflineError::BeforeSnapshot { name: name.to_owned(), snapshot: *newest.replay.range().start() });
         };
         self.unused.remove(&copy.id);
-        let replayed = match copy.replay.run(last_entry, files, keys) {
+        let replayed = match result {
             Ok(replayed) => replayed,
             Err(ReplayError::Entry { index, fault }) => return Err(OfflineError::Entry { name: name.to_owned(), index, fault }),
             Err(ReplayError::Unreadable(error)) => {
@@ -164,7 +220,13 @@ impl OfflineBackup {
         for stream in &replayed.damaged_streams {
             self.missing.push(format!("the stream {stream} of {name} is empty in the backup, because its files are damaged beyond repair"));
         }
-        self.saved.push(SavedGroup { name: name.to_owned(), place: copy.place.clone(), last_entry, time: replayed.time });
+        self.saved.push(SavedGroup {
+            name: name.to_owned(),
+            copy: copy.id.clone(),
+            place: copy.place.clone(),
+            last_entry,
+            time: replayed.time,
+        });
         self.backup.snapshots.insert(group, replayed.snapshot);
         self.files.extend(replayed.files);
         Ok(())
@@ -181,4 +243,23 @@ impl OfflineBackup {
         }
         wanted.min(end)
     }
+}
+
+/// Replays equally new copies until one is whole.
+fn least_damaged<'a>(
+    copies: impl Iterator<Item = &'a StoredCopy>,
+    last_entry: u64,
+    files: &Arc<dyn Files>,
+    keys: &dyn Keys,
+) -> Option<(&'a StoredCopy, Result<Replayed, ReplayError>)> {
+    let damage = |result: &Result<Replayed, ReplayError>| result.as_ref().map_or(u64::MAX, |replayed| replayed.lost_records);
+    let mut tried = Vec::new();
+    for copy in copies {
+        let result = copy.replay.run(last_entry, files, keys);
+        if damage(&result) == 0 {
+            return Some((copy, result));
+        }
+        tried.push((copy, result));
+    }
+    tried.into_iter().min_by_key(|(_, result)| damage(result))
 }

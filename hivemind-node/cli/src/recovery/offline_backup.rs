@@ -15,6 +15,7 @@ use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_runtime::backup::{BackupFile, BackupStream, SealedText};
 use hivemind_runtime::internal::{MIN_PASSPHRASE, backup_stream, sealed_ca_key, stored_trusted_cas};
 use hivemind_storage::internal::StoppedFolder;
+use hivemind_storage::read_cache;
 use tempfile::TempDir;
 
 use super::offline_files::OfflineFiles;
@@ -85,6 +86,9 @@ impl OfflineSource {
         // Applying an entry only verifies signatures, so any key will do.
         let keys = Ed25519Keys::generate().map_err(CliError::refused)?;
         let mut offline = OfflineBackup::new(&logs, choice);
+        for path in folders.all.iter().flat_map(|folder| ["cache", "cache.spare"].map(|name| folder.path.join(name))) {
+            offline.add_cache(path.display().to_string(), &read_cache(&path).unwrap_or_default());
+        }
         let assembled = offline.assemble(&(Arc::clone(&files) as _), &keys);
         drop(progress);
         files.check_replacements()?;
@@ -103,7 +107,7 @@ impl OfflineSource {
 }
 
 fn note_sources(offline: &OfflineBackup, printer: &Printer) {
-    for SavedGroup { name, place, last_entry, time } in &offline.saved {
+    for SavedGroup { name, place, last_entry, time, .. } in &offline.saved {
         printer.note(&format!("{name}: up to entry {last_entry} of {}, from {place}", rfc3339(*time)));
     }
     for (id, place) in &offline.unused {
@@ -116,7 +120,7 @@ fn note_sources(offline: &OfflineBackup, printer: &Printer) {
 #[derive(Default)]
 struct Folders {
     all: Vec<StoppedFolder>,
-    /// The copies of those that needed a conversion.
+    /// The copies of the folders that needed a conversion.
     converted: Vec<TempDir>,
 }
 
