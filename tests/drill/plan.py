@@ -19,11 +19,10 @@ SHARE_OF_PAIRS = 0.7
 #: The run of CI. It is written out, so that a new kind of event displaces none of these.
 FIXED = [
     "rolling-restart:all:30",
-    "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25",
+    "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25+backup:voter3:5",
     "service-daemons-killed:web:12+application-crashes:blogs@spot1:16+link-cut:aurora:12",
     "udp-dropped:all:18",
     "block-damaged:follower,misplaced,records:15",
-    "backup:voter3:5",
 ]
 
 

@@ -84,7 +84,7 @@ class Disk:
         for path, offset in places:
             match fault:
                 case Fault.MISPLACED:
-                    sources = _foreign_blocks(present, path, offset)
+                    sources = _foreign_blocks(present, path, offset) or self._first_blocks_of_logs()
                 case Fault.ZEROED:
                     sources = [b""]
                 case Fault.OUTDATED:
@@ -115,6 +115,9 @@ class Disk:
         disk = os.statvfs(self._folder)
         used = (disk.f_blocks - disk.f_bfree) * disk.f_frsize
         run("mount", "-o", f"remount,size={used + size}", self._folder)
+
+    def _first_blocks_of_logs(self) -> list[bytes]:
+        return [_block(content, 0) for files in (Files.LOG, Files.CONTROL_LOG) for content in self._read(files).values()]
 
     def _read(self, files: Files) -> dict[Path, bytes]:
         return {path: path.read_bytes() for path in self.paths(files)}
@@ -152,7 +155,7 @@ def _at_same_offset(contents: dict[Path, bytes], path: Path, offset: int) -> lis
 
 def _foreign_blocks(present: dict[Path, bytes], path: Path, offset: int) -> list[bytes]:
     # At the same offset of a similar file, the checksums are most likely to be in the expected places.
-    return _at_same_offset(present, path, offset) or [_block(present[path], other) for other in _offsets(present[path])]
+    return _at_same_offset(present, path, offset) or [_block(present[path], other) for other in _offsets(present[path]) if other != offset]
 
 
 def _former_blocks(remembered: dict[Path, bytes], path: Path, offset: int) -> list[bytes]:

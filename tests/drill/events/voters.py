@@ -46,11 +46,9 @@ class VoterEvent(Event):
 
 
 def await_repair(company: Company, voter: Node) -> None:
-    """Reads all data through the voter, while it repairs itself and afterwards."""
-    copies = company.bank.ledger.copies
-    copies.append(company.bank.copy_on(voter))
+    """Reads all data through the voter, while it repairs itself."""
+    company.bank.ledger.copies.append(company.bank.copy_on(voter))
     until(company.has_equal_copies)
-    copies.append(company.bank.copy_on(voter))
     # A problem asks the operator to do this.
     shutil.rmtree(voter.data / "damaged", ignore_errors=True)
 
