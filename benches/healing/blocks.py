@@ -77,7 +77,8 @@ def cases(generator: random.Random) -> Iterator[Case]:
 
 
 def cause(cluster: Cluster, victim: Node, case: Case, generator: random.Random) -> Damage:
-    if case.fault is Fault.OUTDATED and case.files in (Files.LOG, Files.CONTROL_LOG):
+    # A repair leaves a log that is almost empty.
+    if case.files in (Files.LOG, Files.CONTROL_LOG):
         with paused(victim.program.process):
             victim.disk.remember(case.files)
         cluster.write_to_logs()

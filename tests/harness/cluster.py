@@ -4,6 +4,8 @@ import contextlib
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from .disk import BLOCK, LIVE_LOG_BLOCKS
+from .http_client import send
 from .node import Node
 from .programs import Sandbox
 from .waiting import until
@@ -58,9 +60,10 @@ class Cluster(Sandbox):
         return self.is_healthy() and bool(self.verify()) and self.is_healthy()
 
     def write_to_logs(self) -> None:
-        """Adds an entry to the log of the control plane, and one to that of the region `global`."""
+        """Adds an entry to the log of the control plane, and several blocks to the log of the region `global`."""
         self.token_for(self.founder)
-        until(lambda: self.founder.hivemind("kv", "set", "news", "none", "--json"))
+        for _ in range(LIVE_LOG_BLOCKS):
+            until(lambda: send(self.founder.socket, "PUT", "/api/v1/kv/news", b"x" * BLOCK).json())
 
     def region_leader(self) -> Node:
         """That of the region `global`."""
