@@ -12,7 +12,7 @@ use crate::wire::event::VotingStatus;
 /// The context of an early entry begins with this. Others have the id of their proposal there, which cannot begin with the first byte.
 const EARLY: &[u8] = b"\xffearly";
 /// The context of an empty entry at which the voters compare their copies.
-pub(super) const COMPARISON_MARKER: &[u8] = b"\xffcomparison";
+pub(super) const COMPARISON_CONTEXT: &[u8] = b"\xffcomparison";
 
 /// The context of an entry whose command is applied before the entry with this index, instead of in its own place.
 pub(super) fn early_context(before: u64) -> Vec<u8> {
@@ -42,7 +42,7 @@ pub(crate) enum EntryContent {
 pub(crate) fn decode(entry: Entry) -> (u64, EntryContent) {
     let time = Timestamp(entry.context[..].try_into().map_or(0, u64::from_be_bytes));
     let content = match entry.get_entry_type() {
-        EntryType::EntryNormal if entry.data.is_empty() && entry.context == COMPARISON_MARKER => EntryContent::ComparisonMarker,
+        EntryType::EntryNormal if entry.data.is_empty() && entry.context == COMPARISON_CONTEXT => EntryContent::ComparisonMarker,
         EntryType::EntryNormal if entry.data.is_empty() || applies_before(&entry).is_some() => EntryContent::Nothing,
         EntryType::EntryNormal => EntryContent::Command(entry.data.clone()),
         EntryType::EntryConfChange => {
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_comparison_markers_is_as_released() {
-        hivemind_types::testing::Format::new("comparison-marker", 1_u8).with_bytes("context", COMPARISON_MARKER).assert_unchanged();
+        hivemind_types::testing::Format::new("comparison-marker", 1_u8).with_bytes("context", COMPARISON_CONTEXT).assert_unchanged();
     }
 
     #[test]

@@ -477,7 +477,7 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Appends an entry at which the voters compare their copies. Returns its index, unless raft-rs accepts none now.
     pub(super) fn propose_marker(&mut self) -> Option<u64> {
-        self.raft.propose(log_entry::COMPARISON_MARKER.to_vec(), Vec::new()).ok()?;
+        self.raft.propose(log_entry::COMPARISON_CONTEXT.to_vec(), Vec::new()).ok()?;
         Some(self.raft.raft.raft_log.last_index())
     }
 
