@@ -184,7 +184,8 @@ pub(super) fn record_header(bytes: &[u8]) -> Option<RecordHeader> {
     let (first, items) = (read_u64(0)?, usize::try_from(read_u64(8)?).ok()?);
     let length = usize::try_from(first >> 8).ok()?;
     // The low byte is the compression type. hivemind never compresses records.
-    (first & 0xff == 0 && items >= RECORD_HEADER_LENGTH && length > items + CHECKSUM).then_some(RecordHeader { length, items })
+    (first & 0xff == 0 && items >= RECORD_HEADER_LENGTH && length > items.saturating_add(CHECKSUM))
+        .then_some(RecordHeader { length, items })
 }
 
 /// Returns the length of the record at the start of `bytes`, if the record is complete and valid.

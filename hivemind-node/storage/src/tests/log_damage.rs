@@ -182,6 +182,17 @@ fn no_zeroed_misplaced_or_outdated_block_gives_a_wrong_entry_or_a_silent_loss() 
     }
 }
 
+/// Erased flash memory reads as ones. After zeros, they look like a record header with the highest offset.
+#[test]
+fn erased_flash_memory_is_damage_like_any_other() {
+    let dir = stopped_voter(3);
+    change(&dir, GROUP_LOG, |content| {
+        content[BLOCK..2 * BLOCK].fill(0);
+        content[2 * BLOCK..3 * BLOCK].fill(0xff);
+    });
+    assert_eq!(losses(&dir), [].into());
+}
+
 #[test]
 fn valid_records_of_another_log_are_a_loss() {
     let dir = stopped_voter(3);
