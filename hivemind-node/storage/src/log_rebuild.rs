@@ -12,10 +12,11 @@ use hivemind_core::regions::GLOBAL;
 use raft_engine::env::DefaultFileSystem;
 
 use super::damaged_files::set_log_aside;
+use super::data_folder::has_room;
 use super::error::{LogError, WriteError};
 use super::log_salvage::{SalvagedGroup, owner_of, salvage};
 use super::raft_folders::RaftFolders;
-use super::raft_log::{self, FILE_BYTES, OpenedLog, RaftLog};
+use super::raft_log::{self, ENTRY_OVERHEAD, FILE_BYTES, OpenedLog, RaftLog};
 use super::snapshot_files::{self, LogOwner, SnapshotFiles};
 
 /// Limits the memory for one record of the new log.
@@ -39,7 +40,7 @@ pub(super) fn open_or_rebuild(folders: &RaftFolders, owner: Option<LogOwner>) ->
     if groups.is_empty() {
         return Err(damage);
     }
-    write_log(&rebuilt_path(&dir), owner, &groups).map_err(|error| failed(error.into_source()))?;
+    write_replacement(&dir, owner, &groups).map_err(failed)?;
     retire_damaged_log(folders, &groups, &damage).and_then(|()| finish_rebuild(&dir)).map_err(failed)?;
     drop(groups);
     RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES)
@@ -61,6 +62,21 @@ fn finish_rebuild(dir: &Path) -> io::Result<()> {
     fs::rename(rebuilt, dir)?;
     atomic_file::sync_parent(dir)?;
     raft_log::remove_discarded(dir)
+}
+
+/// Writes the new log next to the damaged one in `dir`. A failure takes no room, because the rest of the node may go on.
+fn write_replacement(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, SalvagedGroup>) -> io::Result<()> {
+    let entries = groups.values().flat_map(|group| &group.content.entries);
+    let bytes: u64 = entries.map(|entry| (entry.bytes.len() + ENTRY_OVERHEAD) as u64).sum();
+    if !has_room(dir, bytes)? {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
+    let rebuilt = rebuilt_path(dir);
+    let written = write_log(&rebuilt, owner, groups);
+    if written.is_err() {
+        let _next_opening_deletes_it = raft_log::discard(&rebuilt);
+    }
+    written.map_err(WriteError::into_source)
 }
 
 fn write_log(dir: &Path, owner: LogOwner, groups: &BTreeMap<GroupId, SalvagedGroup>) -> Result<(), WriteError> {
@@ -96,5 +112,31 @@ fn title(group: GroupId) -> String {
         GroupId::CONTROL => "the control plane".to_owned(),
         GLOBAL => "the region global".to_owned(),
         _ => format!("the Raft group {group}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::ids::{ClusterId, NodeId};
+    use hivemind_core::storage::RaftEntry;
+
+    use super::*;
+    use crate::raft_log::LogContent;
+
+    #[test]
+    fn a_rebuild_that_fails_takes_no_room() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = folder.path().join("raft");
+        fs::create_dir(&dir).unwrap();
+        let owner = LogOwner { cluster: ClusterId(1), node: NodeId::new(1, 1) };
+        for (count, size) in [(2, 1), (1 << 18, 1 << 26)] {
+            // The entries share their memory. No log takes them, because they have the same index.
+            let entries = vec![RaftEntry { index: 1, term: 1, bytes: vec![0_u8; size].into() }; count];
+            let group = SalvagedGroup { content: LogContent { entries, ..LogContent::default() }, lost: None };
+            let error = write_replacement(&dir, owner, &BTreeMap::from([(GLOBAL, group)])).unwrap_err();
+            let fits = has_room(&dir, count as u64 * size as u64).unwrap();
+            assert_eq!(error.kind() != io::ErrorKind::StorageFull, fits);
+            assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        }
     }
 }

@@ -49,7 +49,7 @@ pub(super) const FLOOR_KEY: &[u8] = b"floor";
 /// The size at which raft-engine starts a new file. A small one suffices, because the log is compacted after every snapshot.
 pub(super) const FILE_BYTES: u64 = 8 << 20;
 /// About what raft-engine adds to each entry, in bytes.
-const ENTRY_OVERHEAD: usize = 32;
+pub(super) const ENTRY_OVERHEAD: usize = 32;
 
 /// The floor of a log without entries. Old files may have replaced entries behind its end, and only a later entry would hide them.
 pub(super) const ABOVE_ALL_ENTRIES: u64 = u64::MAX;
