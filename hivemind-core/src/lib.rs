@@ -65,6 +65,6 @@ pub mod internal {
     pub use crate::machine::routing::comparisons::{comparison, requested_verifications};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, Verdict};
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
-    pub use crate::raft::log_loss::{EntryId, LogLoss, changes_voters, lose_entries_above};
+    pub use crate::raft::log_loss::{EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above};
     pub use crate::raft::replay::EntryFault;
 }

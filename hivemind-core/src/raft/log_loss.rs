@@ -37,13 +37,24 @@ pub struct EntryId {
     pub index: u64,
 }
 
+/// Whether a lost entry changes the voters or learners. Of two losses, the greater value counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum VoterChange {
+    /// No lost entry does.
+    Absent,
+    /// Nothing says what some of the lost entries were.
+    Unknown,
+    /// A lost entry does.
+    Lost,
+}
+
 /// What a Raft log has lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogLoss {
     /// The last entry before the loss. `None` if it is unknown, or if a vote may be lost too.
     pub end: Option<EntryId>,
-    /// Whether a lost entry is known to change the voters or learners.
-    pub changes_voters: bool,
+    /// Whether a lost entry changes the voters or learners.
+    pub voter_change: VoterChange,
 }
 
 impl LogLoss {
@@ -54,14 +65,14 @@ impl LogLoss {
 
     pub(super) fn of(hard_state: &HardState) -> Option<LogLoss> {
         let bytes = hard_state.get_unknown_fields().get(FIELD)?.length_delimited.last()?;
-        Some(codec::decode::<LogLoss, 64>(bytes).unwrap_or(LogLoss { end: None, changes_voters: true }))
+        Some(codec::decode::<LogLoss, 64>(bytes).unwrap_or(LogLoss { end: None, voter_change: VoterChange::Lost }))
     }
 
     /// The encoded hard state with which a node continues after this loss. The remaining entries up to `commit` are committed.
     pub fn hard_state_after(mut self, former: &HardState, commit: u64) -> Bytes {
         if let Some(earlier) = LogLoss::of(former) {
             self.end = self.end.zip(earlier.end).map(|(one, other)| one.max(other));
-            self.changes_voters |= earlier.changes_voters;
+            self.voter_change = self.voter_change.max(earlier.voter_change);
         }
         let mut next = HardState { term: former.term + 1, commit, ..HardState::default() };
         self.add_to(&mut next);
@@ -80,6 +91,11 @@ impl LogLoss {
     /// Whether the node must not take part in the group under its id, unless it is the sole voter.
     pub(crate) fn is_unbounded(self) -> bool {
         self.end.is_none()
+    }
+
+    /// Whether a lost entry is known to change the voters or learners. Doubt alone must not stop a sole voter.
+    pub(crate) fn has_voter_change(self) -> bool {
+        self.voter_change == VoterChange::Lost
     }
 
     /// The problem of a voter that waits for the entries. `group` is the title of the group, and `command` recovers it.
@@ -105,7 +121,7 @@ pub fn lose_entries_above(log: &mut RecoveredRaftLog, index: u64) {
     let Some(last) = lost.last() else { return };
     let loss = LogLoss {
         end: Some(EntryId { term: last.term, index: last.index }),
-        changes_voters: lost.iter().any(|entry| changes_voters(&entry.bytes)),
+        voter_change: if lost.iter().any(|entry| changes_voters(&entry.bytes)) { VoterChange::Lost } else { VoterChange::Absent },
     };
     let former = log.hard_state.as_ref().and_then(|bytes| HardState::parse_from_bytes(bytes).ok()).unwrap_or_default();
     log.hard_state = Some(loss.hard_state_after(&former, former.commit.min(kept)));
@@ -116,13 +132,13 @@ mod tests {
     use super::*;
 
     fn loss_through(index: u64) -> LogLoss {
-        LogLoss { end: Some(EntryId { term: 2, index }), changes_voters: false }
+        LogLoss { end: Some(EntryId { term: 2, index }), voter_change: VoterChange::Absent }
     }
 
     #[test]
     fn a_second_loss_never_lowers_the_evidence_of_the_first() {
-        let unbounded = LogLoss { end: None, changes_voters: true };
-        for first in [loss_through(9), unbounded] {
+        let unbounded = LogLoss { end: None, voter_change: VoterChange::Lost };
+        for first in [loss_through(9), LogLoss { voter_change: VoterChange::Unknown, ..loss_through(9) }, unbounded] {
             let mut hard_state = HardState::default();
             for loss in [first, loss_through(5)] {
                 hard_state = HardState::parse_from_bytes(&loss.hard_state_after(&hard_state, 3)).unwrap();

@@ -155,7 +155,7 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Gives up the lost entries if this node is the only voter. `skip` must keep the state from using their numbers again.
     pub(crate) fn continue_after_loss(&mut self, skip: impl FnOnce(S) -> S, ctx: &mut Context<'_>) {
         let Some((loss, state)) = self.loss().zip(self.state.as_ref()) else { return };
-        if loss.changes_voters || self.raft.has_pending_writes() {
+        if loss.has_voter_change() || self.raft.has_pending_writes() {
             return;
         }
         let apply_rest = |state| self.log_tail().apply_to(state, |_, proposal| proposal, ctx.keys);

@@ -1,7 +1,7 @@
 //! Disks lose the end of a Raft log. No acknowledged change disappears in silence.
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{LogLoss, lose_entries_above};
+use hivemind_core::internal::{LogLoss, VoterChange, lose_entries_above};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage::RecoveredRaftLog;
@@ -125,7 +125,7 @@ fn a_voter_that_does_not_know_what_it_has_lost_gets_a_new_id() {
     for group in [GroupId::CONTROL, GLOBAL] {
         let (mut net, eu) = cluster([NodeKind::RegionVoter; 3], 3);
         let id = net.node("v3");
-        let hard_state = LogLoss { end: None, changes_voters: false }.hard_state_after(&Default::default(), 0);
+        let hard_state = LogLoss { end: None, voter_change: VoterChange::Unknown }.hard_state_after(&Default::default(), 0);
         let rest = RecoveredRaftLog { hard_state: Some(hard_state), entries: Vec::new(), ..log(&net, "v3", group) };
         restart_with(&mut net, "v3", group, rest);
         net.run(seconds(15));

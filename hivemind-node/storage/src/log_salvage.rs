@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{EntryId, LogLoss, changes_voters};
+use hivemind_core::internal::{EntryId, LogLoss, VoterChange, changes_voters};
 use hivemind_core::storage::RaftEntry;
 use hivemind_core::wire::codec;
 use protobuf::Message as _;
@@ -49,7 +49,7 @@ pub(super) fn salvage(
         expected.summary.snapshot_id = expected.summary.snapshot_id.max(newest_snapshot(owner, group));
         // Otherwise, the group has neither data nor a vote to keep.
         if expected.is_certain() || expected.summary.snapshot_id.is_some() {
-            groups.insert(group, log.remains.remove(&group).unwrap_or_default().into_group(expected));
+            groups.insert(group, log.remains.remove(&group).unwrap_or_default().into_group(expected, log.knows_all_writes));
         }
     }
     Ok(groups)
@@ -62,7 +62,7 @@ pub(super) fn salvage_after(dir: &Path, owner: LogOwner, group: GroupId, snapsho
     // The log should reach at least as far as the snapshot that it names.
     let named = expected.summary.snapshot_id.replace(snapshot).map(|SnapshotId { index, term }| EntryId { term, index });
     expected.summary.last_entry = expected.summary.last_entry.max(named);
-    Ok(Some(log.remains.remove(&group).unwrap_or_default().into_group(expected)))
+    Ok(Some(log.remains.remove(&group).unwrap_or_default().into_group(expected, log.knows_all_writes)))
 }
 
 /// The member that the log in `dir` names.
@@ -95,6 +95,8 @@ struct Salvage {
     /// The number of holes so far.
     holes: usize,
     has_hole_after_receipt: bool,
+    /// Whether each write is in the receipt or in a valid record. Without a receipt, the oldest files can vanish without a hole.
+    knows_all_writes: bool,
 }
 
 impl Salvage {
@@ -102,7 +104,8 @@ impl Salvage {
         let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
         let receipt = Receipt::read(dir).map_err(failed)?;
         let expected = receipt.groups.iter().map(|(&group, summary)| (group, Expected::certain(summary.clone()))).collect();
-        let mut log = Salvage { owner, expected, remains: BTreeMap::new(), holes: 0, has_hole_after_receipt: false };
+        let knows_all_writes = !receipt.files.is_empty();
+        let mut log = Salvage { owner, expected, remains: BTreeMap::new(), holes: 0, has_hole_after_receipt: false, knows_all_writes };
         scan(dir, &receipt, |piece| log.add(&piece)).map_err(failed)?;
         Ok(log)
     }
@@ -141,6 +144,7 @@ impl Salvage {
             return;
         }
         self.has_hole_after_receipt = true;
+        self.knows_all_writes = false;
         for expected in self.expected.values_mut() {
             expected.knows_vote = false;
             expected.knows_end = false;
@@ -267,7 +271,7 @@ impl Remains {
         joined
     }
 
-    fn into_group(mut self, expected: Expected) -> SalvagedGroup {
+    fn into_group(mut self, expected: Expected, knows_all_writes: bool) -> SalvagedGroup {
         let is_certain = expected.is_certain();
         let GroupSummary { hard_state, snapshot_id, last_entry, last_voter_change, .. } = expected.summary;
         let snapshot = snapshot_id.map(|SnapshotId { index, term }| EntryId { term, index }).unwrap_or_default();
@@ -282,7 +286,12 @@ impl Remains {
         // A later leader may have replaced the remaining entries, so its commit index says nothing about them.
         let commit = self.commits.range(..=reached.term).map(|(_, commit)| *commit).max().unwrap_or(0);
         former.term = former.term.max(end.term).max(reached.term);
-        let loss = LogLoss { end: is_certain.then_some(end), changes_voters: last_voter_change > Some(reached.index) };
+        let voter_change = match last_voter_change {
+            Some(index) if index > reached.index => VoterChange::Lost,
+            _ if knows_all_writes => VoterChange::Absent,
+            _ => VoterChange::Unknown,
+        };
+        let loss = LogLoss { end: is_certain.then_some(end), voter_change };
         let hard_state = Some(loss.hard_state_after(&former, commit.min(former.commit).min(reached.index)));
         let lost = match loss.end {
             Some(end) => format!("the entries {} to {}", end.index.min(reached.index + 1), end.index),

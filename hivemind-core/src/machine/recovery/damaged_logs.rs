@@ -38,7 +38,7 @@ impl Machine {
         let Some(loss) = self.control.as_ref().and_then(|control| control.loss()) else { return };
         let is_only_member = self.event_log.as_ref().is_some_and(|log| log.cluster_state().member_ids().len() == 1);
         // A recovery would replace a lost region with an empty one.
-        if !is_only_member || loss.changes_voters || self.groups.failures().has_failed() {
+        if !is_only_member || loss.has_voter_change() || self.groups.failures().has_failed() {
             return;
         }
         if let Ok(recovery) = self.recovery_plan(0, 0) {

@@ -4,7 +4,7 @@ use raft::eraftpb::{EntryType, HardState, Message, MessageType};
 
 use super::RaftNode;
 use crate::raft::StateMachine;
-use crate::raft::log_loss::{EntryId, LogLoss};
+use crate::raft::log_loss::{EntryId, LogLoss, VoterChange};
 
 /// The disk of this node.
 impl<S: StateMachine> RaftNode<S> {
@@ -32,7 +32,7 @@ impl<S: StateMachine> RaftNode<S> {
     /// Of two voters, each has all committed entries, and each election needs both. So one whole log protects them, and only a voter with a
     /// whole log asks for votes. Without this rule, the two could wait for ever for entries that were never committed.
     pub(super) fn end_loss_if_partner_is_whole(&mut self, message: &Message) {
-        if !is_vote_request(message) || self.loss.is_none_or(|loss| loss.changes_voters) {
+        if !is_vote_request(message) || self.loss.is_none_or(|loss| loss.voter_change != VoterChange::Absent) {
             return;
         }
         let mut unapplied = self.raft.store().entries_above(self.applied_index).iter();

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{EntryId, LogLoss};
+use hivemind_core::internal::{EntryId, LogLoss, VoterChange};
 use hivemind_core::rng::Rng;
 use hivemind_core::storage::{RaftEntry, RaftWrite, RecoveredRaftLog, Write};
 use protobuf::Message as _;
@@ -284,4 +284,21 @@ fn a_check_finds_damage_while_the_node_runs_and_new_snapshots_remove_it() {
     drop(storage);
     assert!(!dir.path().join(CONTROL_LOG).exists() && !dir.path().join(GROUP_LOG).exists());
     assert_eq!(losses(&dir), [].into());
+}
+
+#[test]
+fn only_an_exact_receipt_shows_that_a_hole_hides_no_change_of_the_voters() {
+    let (running, mut storage) = voter(3);
+    let current_receipt = || fs::read(receipt(&running, "groups/raft")).unwrap();
+    let old = current_receipt();
+    let end = written_length(&read(&running, GROUP_LOG));
+    append(&mut storage, REGION, entry(3, REGION, LAST + 1));
+    append(&mut storage, REGION, entry(3, REGION, LAST + 2));
+    for (content, expected) in [(current_receipt(), VoterChange::Absent), (old, VoterChange::Unknown), (Vec::new(), VoterChange::Unknown)] {
+        let dir = copy_of(&running);
+        fs::write(receipt(&dir, "groups/raft"), content).unwrap();
+        change(&dir, GROUP_LOG, |content| content[end + 100] ^= 1);
+        let loss = LogLoss::of_log(&logs(&dir)[&REGION]).unwrap();
+        assert_eq!((loss.end.unwrap().index, loss.voter_change), (LAST + 2, expected));
+    }
 }
