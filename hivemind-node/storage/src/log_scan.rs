@@ -4,9 +4,16 @@ use std::ops::Range;
 use std::path::Path;
 use std::{fs, io};
 
-use super::log_files::{FILE_HEADER, LogFile, Queue, complete_record_length};
+use hivemind_core::ids::GroupId;
+use hivemind_core::internal::EntryId;
+use protobuf::Message as _;
+use raft::eraftpb::HardState;
+
+use super::log_files::{FILE_HEADER, Item, LogFile, Queue, complete_record_length, decode_items};
 use super::log_receipt::Receipt;
 use super::log_repair::{is_torn, newest_marked, written_length};
+use super::raft_log::{HARD_STATE_KEY, group_of};
+use super::stored_entry::LogTag;
 
 /// The unit in which a disk loses or misplaces data, in bytes.
 const BLOCK: usize = 4096;
@@ -31,7 +38,7 @@ pub(super) fn scan(dir: &Path, receipt: &Receipt, mut visit: impl FnMut(Piece<'_
                 visit(missing(file.number));
             }
             let content = fs::read(file.path(dir))?;
-            FileScan { file, content: &content, is_last: place + 1 == files.len() }.run(receipt_end(receipt, file), &mut visit);
+            FileScan { file, content: &content, is_last: place + 1 == files.len() }.run(receipt, &mut visit);
         }
         let marked = newest_marked(dir, queue)?;
         if files.last().is_none_or(|last| last.number < marked) && (marked > 0 || queue == Queue::Append) {
@@ -50,6 +57,31 @@ fn receipt_end(receipt: &Receipt, file: LogFile) -> usize {
     }
 }
 
+/// Whether a record is newer than the receipt. A misplaced one is older, or belongs to another log.
+fn is_later(record: &[u8], receipt: &Receipt) -> bool {
+    let items = decode_items(record).unwrap_or_default();
+    items.iter().any(|(region, item)| group_of(*region).is_some_and(|group| advances(group, item, receipt)))
+}
+
+/// Whether an item takes a group further than the receipt says.
+fn advances(group: GroupId, item: &Item, receipt: &Receipt) -> bool {
+    let Some(known) = receipt.groups.get(&group) else {
+        // The control plane shares its log with no other group.
+        return group != GroupId::CONTROL && !receipt.groups.contains_key(&GroupId::CONTROL);
+    };
+    let progress =
+        |bytes: &[u8]| HardState::parse_from_bytes(bytes).ok().map(|state| (state.term, state.vote != raft::INVALID_ID, state.commit));
+    let end = known.last_entry.max(known.snapshot_id.map(|id| EntryId { term: id.term, index: id.index }));
+    match item {
+        Item::Entries(entries) => entries.last().is_some_and(|last| {
+            let is_foreign = receipt.owner.is_some_and(|owner| LogTag::of(owner, group).rejects(last));
+            !is_foreign && Some(EntryId { term: last.term, index: last.index }) > end
+        }),
+        Item::Put { key, value } => key == HARD_STATE_KEY && progress(value.as_slice()) > known.hard_state.as_deref().and_then(progress),
+        Item::Clean | Item::Compact => false,
+    }
+}
+
 struct FileScan<'a> {
     file: LogFile,
     content: &'a [u8],
@@ -57,10 +89,12 @@ struct FileScan<'a> {
 }
 
 impl FileScan<'_> {
-    fn run(&self, receipt_end: usize, visit: &mut impl FnMut(Piece<'_>)) {
+    fn run(&self, receipt: &Receipt, visit: &mut impl FnMut(Piece<'_>)) {
         let queue = self.file.queue;
         let records = self.records();
-        let receipt_end = if self.ends_with_block_of(receipt_end, &records) { usize::MAX } else { receipt_end };
+        let receipt_end = receipt_end(receipt, self.file);
+        let has_later_write = records.iter().any(|record| record.start >= receipt_end && is_later(&self.content[record.clone()], receipt));
+        let receipt_end = if !has_later_write && self.ends_with_block_of(receipt_end, &records) { usize::MAX } else { receipt_end };
         let mut end = FILE_HEADER.len();
         for record in records {
             // No record that was written here crosses the end of the receipt.
@@ -80,7 +114,7 @@ impl FileScan<'_> {
         }
     }
 
-    /// Whether the block in which the receipt ends is damaged, and nothing follows it. The rest of that block shows no later write.
+    /// Whether the block in which the receipt ends is damaged, and nothing follows it.
     fn ends_with_block_of(&self, receipt_end: usize, records: &[Range<usize>]) -> bool {
         let is_intact = receipt_end <= FILE_HEADER.len() || records.iter().any(|record| [record.start, record.end].contains(&receipt_end));
         self.is_last && !is_intact && written_length(self.content).div_ceil(BLOCK) <= receipt_end.div_ceil(BLOCK)

@@ -12,7 +12,7 @@ use protobuf::Message as _;
 use raft::eraftpb::HardState;
 use tempfile::TempDir;
 
-use super::{hard_state, identity, reopen, snapshot};
+use super::{create_voter, hard_state, identity, reopen, snapshot};
 use crate::log_files::list_files;
 use crate::log_repair::written_length;
 use crate::{Storage, damaged_files_problem};
@@ -301,4 +301,22 @@ fn only_an_exact_receipt_shows_that_a_hole_hides_no_change_of_the_voters() {
         let loss = LogLoss::of_log(&logs(&dir)[&REGION]).unwrap();
         assert_eq!((loss.end.unwrap().index, loss.voter_change), (LAST + 2, expected));
     }
+}
+
+#[test]
+fn a_vote_after_damage_across_the_end_of_an_old_receipt_is_not_forgotten() {
+    let dir = tempfile::tempdir_in("/dev/shm").unwrap();
+    let mut storage = create_voter(dir.path());
+    let old = fs::read(receipt(&dir, "raft")).unwrap();
+    let end = written_length(&read(&dir, CONTROL_LOG));
+    for vote in [0, 5] {
+        let state = HardState { term: 20, vote, ..HardState::default() }.write_to_bytes().unwrap();
+        write(&mut storage, GroupId::CONTROL, RaftWrite::Append { hard_state: Some(state.into()), entries: Vec::new() });
+    }
+    drop(storage);
+    fs::write(receipt(&dir, "raft"), old).unwrap();
+    change(&dir, CONTROL_LOG, |content| content[end - 8..end + 8].fill(0xff));
+    let log = &logs(&dir)[&GroupId::CONTROL];
+    assert_eq!(HardState::parse_from_bytes(log.hard_state.as_ref().unwrap()).unwrap().term, 21);
+    assert_eq!(LogLoss::of_log(log).unwrap().end, None);
 }
