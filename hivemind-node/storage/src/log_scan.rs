@@ -31,18 +31,18 @@ pub(super) struct Piece<'a> {
 pub(super) fn scan(dir: &Path, receipt: &Receipt, mut visit: impl FnMut(Piece<'_>)) -> io::Result<()> {
     for queue in Queue::ALL {
         let files = queue.files(dir)?;
-        let missing = |number| Piece { queue, record: None, is_in_receipt: receipt_end(receipt, LogFile { queue, number }) > 0 };
+        // The receipt may be old, so it covers a missing file only if it names a later one.
+        let missing = |number| Piece { queue, record: None, is_in_receipt: receipt_end(receipt, LogFile { queue, number }) == usize::MAX };
         for (place, &file) in files.iter().enumerate() {
             if place > 0 && files[place - 1].number + 1 != file.number {
-                // The receipt may end within the missing file.
-                visit(missing(file.number));
+                visit(missing(file.number - 1));
             }
             let content = fs::read(file.path(dir))?;
             FileScan { file, content: &content, is_last: place + 1 == files.len() }.run(receipt, &mut visit);
         }
         let marked = newest_marked(dir, queue)?;
         if files.last().is_none_or(|last| last.number < marked) && (marked > 0 || queue == Queue::Append) {
-            visit(missing(marked));
+            visit(missing(marked.max(1)));
         }
     }
     Ok(())

@@ -210,6 +210,8 @@ fn a_log_without_its_newest_file_is_set_aside() {
     assert!(reopen(dir.path()).1.raft_logs.contains_key(&GroupId::CONTROL));
     fs::remove_file(second).unwrap();
     assert_eq!((groups_with_loss(dir.path()), damaged_folders(dir.path()).len()), (vec![0], 1));
+    let loss = LogLoss::of_log(&reopen(dir.path()).1.raft_logs[&GroupId::CONTROL]).unwrap();
+    assert_eq!(loss.end, None, "the file may have had more than the receipt says");
 }
 
 #[test]
