@@ -242,6 +242,8 @@ impl Remains {
                 let highest = self.commits.entry(term).or_default();
                 *highest = commit.max(*highest);
             }
+            // The group was cleared, except for its vote. Its next history may use the same indexes and terms.
+            Item::Put { key, value } if key == SNAPSHOT_KEY && value == codec::encode(&NO_SNAPSHOT) => *self = Remains::default(),
             Item::Clean => *self = Remains::default(),
             Item::Put { .. } | Item::Compact => {}
         }
@@ -298,5 +300,20 @@ impl Remains {
             None => format!("any entries after {}", reached.index),
         };
         SalvagedGroup { content: LogContent { hard_state, snapshot_id, entries }, lost: Some(lost) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_of_a_cleared_group_fill_no_hole_in_its_next_history() {
+        let entries = |indexes: [u64; 2]| Item::Entries(indexes.map(|index| Entry { index, term: 1, ..Entry::default() }).to_vec());
+        let mut remains = Remains::default();
+        remains.add(entries([4, 5]), 0);
+        remains.add(Item::Put { key: SNAPSHOT_KEY.to_vec(), value: codec::encode(&NO_SNAPSHOT) }, 0);
+        remains.add(entries([2, 3]), 0);
+        assert_eq!(remains.join(EntryId { term: 1, index: 1 }, 5).len(), 2);
     }
 }
