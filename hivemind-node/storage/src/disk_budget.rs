@@ -102,6 +102,10 @@ impl Floors {
         self.min_free_bytes.min(space.size / 20)
     }
 
+    fn lowest(self, space: Space) -> u64 {
+        (self.of_keys(space) / 4).min(MAX_START_BYTES)
+    }
+
     /// The bytes above the floor of a rank.
     fn room(self, rank: Rank, space: Space) -> u64 {
         let (available, most_kept) = match self.has_regions {
@@ -113,7 +117,7 @@ impl Floors {
             Rank::Bulk => available.saturating_sub(kept),
             Rank::Preferred => available.saturating_sub(kept / 2),
             // Far enough below the floor of keys for their deletion.
-            Rank::Essential => space.usable.saturating_sub((self.of_keys(space) / 4).min(MAX_START_BYTES)),
+            Rank::Essential => space.usable.saturating_sub(self.lowest(space)),
         }
     }
 }
@@ -189,6 +193,11 @@ impl DiskBudget {
     /// The size in bytes for files that free their room only as a whole. Several of them fit between two floors.
     pub fn segment_bytes(&self) -> u64 {
         self.limited_space().map_or(u64::MAX, |space| space.size / 64)
+    }
+
+    /// Whether this many bytes leave half of the lowest floor. Writes that can free room may go that far.
+    pub(super) fn can_lend(&self, bytes: u64) -> bool {
+        self.limited_space().is_none_or(|space| bytes <= space.usable.saturating_sub(self.state().floors.lowest(space) / 2))
     }
 
     /// Checks that a writer may add this many bytes.

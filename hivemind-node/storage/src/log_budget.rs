@@ -15,7 +15,7 @@ const ATTEMPTS_PER_OPENING: u32 = 8;
 
 pub(super) struct LogBudget {
     budget: DiskBudget,
-    /// The bytes that were written since the budget last had room.
+    /// The bytes that were written since the budget last had room, or an opening renewed the overdraft.
     overdrawn: u64,
     /// The size of the write that has stopped the logs.
     refused: Option<u64>,
@@ -37,6 +37,8 @@ impl LogBudget {
         let bytes = content as u64 + RECORD_OVERHEAD;
         match self.budget.check(DiskUse::RegionLogs, bytes) {
             Ok(()) => self.overdrawn = 0,
+            // A snapshot replaces an older one, and lets the log shrink.
+            Err(_) if matches!(write, RaftWrite::Snapshot(_)) && self.budget.can_lend(bytes) => {}
             Err(_) if self.overdrawn + bytes <= OVERDRAFT_BYTES => self.overdrawn += bytes,
             Err(error) => {
                 self.refused = Some(bytes);
@@ -54,6 +56,9 @@ impl LogBudget {
         if lacks_room && self.attempts < ATTEMPTS_PER_OPENING {
             return false;
         }
+        if self.budget.can_lend(OVERDRAFT_BYTES) {
+            self.overdrawn = 0;
+        }
         self.attempts = 0;
         self.refused = None;
         true
@@ -62,7 +67,7 @@ impl LogBudget {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::storage::RaftEntry;
+    use hivemind_core::storage::{RaftEntry, RaftSnapshot};
 
     use super::*;
 
@@ -83,5 +88,20 @@ mod tests {
         disk.simulate(1 << 30, 1 << 29);
         assert!(logs.allows_opening());
         logs.check(&append(100_000)).unwrap();
+    }
+
+    #[test]
+    fn snapshots_and_new_overdrafts_may_use_half_of_the_lowest_floor() {
+        let snapshot = RaftWrite::Snapshot(RaftSnapshot { index: 1, term: 1, bytes: vec![0; 100_000].into() });
+        for (free, is_allowed) in [(12 << 20, true), (8 << 20, false)] {
+            let disk = DiskBudget::default();
+            disk.set_min_free_bytes(1 << 30);
+            disk.simulate(100 << 30, free);
+            let mut logs = LogBudget::new(disk);
+            assert_eq!((0..1_000).take_while(|_| logs.check(&append(960)).is_ok()).count(), 64);
+            assert!((0..ATTEMPTS_PER_OPENING).any(|_| logs.allows_opening()));
+            assert_eq!(logs.check(&append(960)).is_ok(), is_allowed);
+            assert_eq!(logs.check(&snapshot).is_ok(), is_allowed);
+        }
     }
 }
