@@ -40,10 +40,18 @@ pub(super) fn open_or_rebuild(folders: &RaftFolders, owner: Option<LogOwner>) ->
     if groups.is_empty() {
         return Err(damage);
     }
-    write_replacement(&dir, owner, &groups).map_err(failed)?;
+    if let Err(source) = write_replacement(&dir, owner, &groups) {
+        return Err(rebuild_error(folders, source, damage));
+    }
     retire_damaged_log(folders, &groups, &damage).and_then(|()| finish_rebuild(&dir)).map_err(failed)?;
     drop(groups);
     RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES)
+}
+
+/// The logs of regions can wait for room while the node runs. That of the control plane would stop the start, so it counts as lost.
+fn rebuild_error(folders: &RaftFolders, source: io::Error, damage: LogError) -> LogError {
+    let lacks_room = matches!(source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
+    if lacks_room && folders.is_for(GroupId::CONTROL) { damage } else { LogError::Io { path: folders.log(), source } }
 }
 
 fn rebuilt_path(dir: &Path) -> PathBuf {
@@ -138,5 +146,16 @@ mod tests {
             assert_eq!(error.kind() != io::ErrorKind::StorageFull, fits);
             assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
         }
+    }
+
+    #[test]
+    fn only_the_control_log_is_given_up_and_only_for_lack_of_room() {
+        let is_given_up = |folders: RaftFolders, kind: io::ErrorKind| {
+            let damage = LogError::Damaged { file: folders.log(), why: String::new() };
+            matches!(rebuild_error(&folders, kind.into(), damage), LogError::Damaged { .. })
+        };
+        assert!(is_given_up(RaftFolders::Control(PathBuf::new()), io::ErrorKind::StorageFull));
+        assert!(!is_given_up(RaftFolders::Control(PathBuf::new()), io::ErrorKind::PermissionDenied));
+        assert!(!is_given_up(RaftFolders::Others(PathBuf::new()), io::ErrorKind::StorageFull));
     }
 }
