@@ -54,11 +54,12 @@ impl LogCheck {
             is_damaged(&file.path(&self.folders.log()), |opened| has_extent(opened, file, extent), || latest().files.contains_key(&file))
         });
         open.is_suspect.store(is_log_damaged, Ordering::Relaxed);
+        let set_aside = lock(&open.set_aside).clone();
         let has_damaged_snapshot = |group: GroupId| {
             let Some(id) = receipt.groups[&group].snapshot_id else { return false };
             let path = SnapshotFiles::new(self.folders.snapshots(group)).path(id);
             let is_needed = || latest().groups.get(&group).is_some_and(|summary| summary.snapshot_id == Some(id));
-            is_damaged(&path, |opened| snapshot_files::is_intact(opened, owner, id), is_needed)
+            !set_aside.contains(&group) && is_damaged(&path, |opened| snapshot_files::is_intact(opened, owner, id), is_needed)
         };
         receipt.groups.keys().copied().filter(|group| is_log_damaged || has_damaged_snapshot(*group)).collect()
     }

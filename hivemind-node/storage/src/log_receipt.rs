@@ -10,7 +10,7 @@
 //!
 //! It is never ahead of an intact log, so a torn write is no evidence of a loss. A receipt that cannot be read or written is ignored.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
@@ -96,6 +96,8 @@ pub(super) struct OpenReceipt {
     content: Mutex<Receipt>,
     /// Whether a file of the log may not match the receipt. Each check sets it anew.
     pub(super) is_suspect: AtomicBool,
+    /// The groups whose snapshots were set aside. The log still names them, but no check looks for them.
+    pub(super) set_aside: Mutex<BTreeSet<GroupId>>,
 }
 
 impl OpenReceipt {
@@ -104,7 +106,7 @@ impl OpenReceipt {
         let log_id = list_files(dir, SUFFIX)?.pop().map_or_else(new_log_id, |(log_id, _)| log_id);
         let path = dir.join(format!("{log_id}{SUFFIX}"));
         let content = Mutex::new(Receipt { files, ..Receipt::default() });
-        Ok(OpenReceipt { file: open(&path).ok(), path, log_id, content, is_suspect: AtomicBool::new(false) })
+        Ok(OpenReceipt { file: open(&path).ok(), path, log_id, content, is_suspect: AtomicBool::new(false), set_aside: Mutex::default() })
     }
 
     pub(super) fn current(&self) -> Receipt {

@@ -16,6 +16,7 @@ use super::log_rebuild::open_or_rebuild;
 use super::raft_folders::RaftFolders;
 use super::raft_log::{self, FILE_BYTES, RaftLog};
 use super::raft_recovery::{self, RecoveryError};
+use super::record_files::lock;
 use super::snapshot_files::{LogOwner, SnapshotFiles, SnapshotId};
 
 /// A store, and the log of each of its groups.
@@ -58,6 +59,7 @@ impl RaftStore {
                 // The other groups of the shared log go on. Without its snapshots, this one is left out at later starts too.
                 Err(RecoveryError::Log(LogError::Damaged { file, why })) if group != GroupId::CONTROL && file != path => {
                     set_aside(folders.data_folder(), &[folders.snapshots(group)], &LogError::Damaged { file, why }.to_string())?;
+                    lock(&log.receipt().set_aside).insert(group);
                     continue;
                 }
                 Err(RecoveryError::Log(error)) => {
@@ -159,6 +161,7 @@ impl RaftStore {
         let log = self.log(owner)?;
         log.set_snapshot(group, snapshot_id)?;
         log.commit()?;
+        lock(&log.receipt().set_aside).remove(&group);
         // Keep the previous snapshot too: if the newest one is damaged, the log can still continue from it.
         snapshots.prune(2)
     }

@@ -320,3 +320,20 @@ fn a_vote_after_damage_across_the_end_of_an_old_receipt_is_not_forgotten() {
     assert_eq!(HardState::parse_from_bytes(log.hard_state.as_ref().unwrap()).unwrap().term, 21);
     assert_eq!(LogLoss::of_log(log).unwrap().end, None);
 }
+
+#[test]
+fn a_check_skips_snapshots_that_were_set_aside_but_not_their_successors() {
+    let dir = stopped_voter(3);
+    let damage = |index: u64| {
+        let file = format!("groups/snapshots-1/{index:020}-{:020}.snapshot", entry(3, REGION, index).term);
+        change(&dir, &file, |content| content[30] ^= 1);
+    };
+    compact_all(&mut reopen(dir.path()).0, REGION);
+    damage(LAST);
+    let mut storage = reopen(dir.path()).0;
+    let check = storage.log_checks().pop().unwrap();
+    assert_eq!(check.damaged_groups(), [].into());
+    write(&mut storage, REGION, RaftWrite::Snapshot(snapshot(LAST, entry(3, REGION, LAST).term)));
+    damage(LAST);
+    assert_eq!(check.damaged_groups(), [REGION].into());
+}
