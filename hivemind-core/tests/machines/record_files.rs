@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::groups::{Access, ReplicatedData as _};
 use hivemind_core::ids::GroupId;
-use hivemind_core::machine::files_named_by;
+use hivemind_core::machine::{MachineInput, files_named_by};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, StreamName};
 use hivemind_core::storage::{FileId, FileReader, Files as _};
@@ -103,6 +103,20 @@ fn a_voter_repairs_a_damaged_or_missing_file_under_its_id() {
         assert!(verify(&net, "v3"));
         assert!(records(&net, "v3") == records(&net, "v1"));
         assert_eq!((net.survey("v1")[&GLOBAL].tolerated_failures(), storage_problems(&net, "v3")), (1, Vec::new()));
+    }
+}
+
+#[test]
+fn each_request_to_compare_copies_also_checks_all_files_of_a_follower() {
+    let mut net = cluster(&VOTERS);
+    let files = net.disk("v3").files;
+    for _ in 0..2 {
+        let before = files.all().iter().map(|file| file.verified_at()).max().unwrap();
+        net.handle("v2", MachineInput::CompareCopies { group: GLOBAL, trusted: None });
+        net.run(seconds(1));
+        let ids = net.machine("v3").group_data::<Region>(GLOBAL).and_then(Region::file_backed).unwrap().file_ids();
+        assert!(ids.len() > 1, "the daily check takes one file at a time");
+        assert!(ids.iter().all(|id| files.get(id).unwrap().verified_at() > before));
     }
 }
 

@@ -26,6 +26,8 @@ pub struct Verifier {
     next_look: Option<Time>,
     wants_full_check: bool,
     last_full_check: Option<Time>,
+    /// An operator wants a check of all files. It neither waits for [`FULL_CHECK_PAUSE`], nor begins one.
+    pub(crate) is_requested: bool,
 }
 
 impl Verifier {
@@ -40,9 +42,12 @@ impl Verifier {
         if self.running.is_some() {
             return None;
         }
-        if self.wants_full_check && self.last_full_check.is_none_or(|last| now.since(last) >= FULL_CHECK_PAUSE) {
+        let is_full_check_due = self.wants_full_check && self.last_full_check.is_none_or(|last| now.since(last) >= FULL_CHECK_PAUSE);
+        if is_full_check_due {
             self.wants_full_check = false;
             self.last_full_check = Some(now);
+        }
+        if std::mem::take(&mut self.is_requested) || is_full_check_due {
             let mut all = all();
             // This keeps the order of their turns.
             all.sort_by_key(|file| file.verified_at());

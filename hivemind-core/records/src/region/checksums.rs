@@ -11,6 +11,13 @@ pub fn allow_bound_files(region: &mut RegionState) {
     }
 }
 
+/// Has a job compare each file with its name. Unlike a digest, that covers the blocks which no read needs.
+pub fn request_file_check(region: &mut RegionState) {
+    if let Some(jobs) = &mut region.jobs {
+        jobs.verifier.is_requested = true;
+    }
+}
+
 /// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller has just compared them with their names.
 pub fn assume_intact_files(region: &RegionState) {
     for part in region.data.streams.parts() {

@@ -27,7 +27,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::internal::Difference;
+use hivemind_records::internal::{Difference, request_file_check};
 
 use self::coordinator::{Coordinator, Outbox};
 use self::effect_log::{EffectLog, SpanCheck};
@@ -316,6 +316,9 @@ impl<S: StateMachine> RaftGroup<S> {
         // The majority that has outvoted this copy may be gone. If it is not, it outvotes the copy again.
         if trusted == Some(self.node) {
             self.trust_again();
+        }
+        if let Some(region) = self.region_mut() {
+            request_file_check(region);
         }
         if self.is_leader() {
             self.comparison.coordinator.on_request(trusted);
