@@ -11,7 +11,7 @@ use hivemind_records::later::{self, LaterCommand};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
-use crate::record_files::cluster;
+use crate::record_files::{cluster, records};
 use crate::record_repairs::{assert_whole, propose, table};
 use crate::regions::put_within;
 
@@ -45,16 +45,21 @@ fn cluster_with_wrong_value() -> Network {
     let mut net = cluster(&VOTERS);
     put(&mut net, "colour", RIGHT);
     purge(&mut net, "k59");
-    net.kill("v3");
-    let disk = &mut net.node_mut("v3").disk;
+    stop_and_falsify(&mut net, "v3", RIGHT);
+    net
+}
+
+/// Puts [`WRONG`] in the place of a value of the same length, in the snapshot of a voter.
+fn stop_and_falsify(net: &mut Network, name: &str, value: &str) {
+    net.kill(name);
+    let disk = &mut net.node_mut(name).disk;
     let mut log = disk.take_log(GLOBAL).expect("a log");
     let snapshot = log.snapshot.as_mut().expect("a snapshot");
     let mut bytes = snapshot.bytes.to_vec();
-    let place = place_of(RIGHT, &bytes).expect("a small record stays in the manifest");
+    let place = place_of(value, &bytes).expect("a small record stays in the manifest");
     bytes[place..place + WRONG.len()].copy_from_slice(WRONG.as_bytes());
     snapshot.bytes = bytes.into();
     disk.add_logs([(GLOBAL, log)]);
-    net
 }
 
 /// A read at `v3` that needs no quorum.
@@ -112,6 +117,29 @@ fn a_voter_that_differs_serves_no_wrong_value_also_after_a_restart_and_keeps_its
     assert!(net.sent_frames.take().unwrap().iter().all(|(_, frame)| frame.len() < 20_000), "no other record was sent");
     assert_eq!(net.node("v3"), node);
     assert_mended_and_set_aside(&mut net);
+}
+
+#[test]
+fn two_voters_that_are_wrong_in_different_ranges_are_both_mended() {
+    let faults = [("v2", "rounded"), ("v3", RIGHT)];
+    let mut net = cluster(&VOTERS);
+    for (name, value) in faults {
+        put(&mut net, name, value);
+    }
+    purge(&mut net, "k59");
+    for (name, value) in faults {
+        stop_and_falsify(&mut net, name, value);
+        net.restart(name);
+    }
+    net.run(seconds(30));
+
+    assert_whole(&net, &VOTERS);
+    for name in VOTERS {
+        let content = records(&net, name).unwrap();
+        assert!(faults.iter().all(|(_, value)| place_of(value, &content).is_some()), "{name}");
+        let has_set_aside = net.machine(name).region_copies().copies.iter().any(|copy| !copy.is_in_use);
+        assert_eq!(has_set_aside, name != "v1", "{name}");
+    }
 }
 
 #[test]
