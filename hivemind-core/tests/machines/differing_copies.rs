@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{Input, MachineInput, Reply};
 use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, Subject};
 use hivemind_core::wire::codec;
 use hivemind_records::later::{self, LaterCommand};
@@ -80,6 +80,10 @@ fn copies_set_aside(net: &Network) -> Vec<String> {
     net.machine("v3").region_copies().copies.iter().filter(|copy| !copy.is_in_use).map(|copy| copy.id()).collect()
 }
 
+fn reports_copy(net: &Network) -> bool {
+    net.machine("v3").status().problems.iter().any(|problem| problem.finding.message.contains("has set aside a copy of the region global"))
+}
+
 fn assert_mended_and_set_aside(net: &mut Network) {
     assert_whole(net, &VOTERS);
     assert!(read(net, 61).is_some_and(|answer| place_of(RIGHT, &answer).is_some()));
@@ -117,6 +121,20 @@ fn a_voter_that_differs_serves_no_wrong_value_also_after_a_restart_and_keeps_its
     assert!(net.sent_frames.take().unwrap().iter().all(|(_, frame)| frame.len() < 20_000), "no other record was sent");
     assert_eq!(net.node("v3"), node);
     assert_mended_and_set_aside(&mut net);
+}
+
+#[test]
+fn a_copy_that_has_differed_is_a_problem_until_an_operator_deletes_it() {
+    let mut net = cluster_with_wrong_value();
+    net.restart("v3");
+    net.run(seconds(45));
+    assert!(reports_copy(&net));
+
+    let id = copies_set_aside(&net).pop().unwrap();
+    net.handle("v3", MachineInput::DeleteRegionCopy { id });
+    net.run(seconds(15));
+    assert!(!reports_copy(&net));
+    assert_whole(&net, &VOTERS);
 }
 
 #[test]
