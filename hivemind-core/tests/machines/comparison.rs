@@ -3,17 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_core::frame::{Header, STREAM_LIMIT};
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, NodeId, PublicKey, RequestId};
 use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, Verdict, comparison, surveyed_comparisons};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject};
+use hivemind_core::rng::Rng;
 use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
 
 use crate::damaged_copies::VOTERS;
-use crate::network::{Network, NodeKind, seconds};
+use crate::frame_corpus::CorpusFrame;
+use crate::frame_mutation::mutate;
+use crate::network::{CapturedFrame, Network, NodeKind, seconds};
 use crate::record_files::storage_problems;
 use crate::regions::put_within;
 
@@ -205,4 +209,37 @@ fn a_plain_host_sees_the_last_verdict_but_cannot_start_a_round() {
     net.run(seconds(3));
     let leader = net.node("v1");
     assert_eq!(surveyed_comparisons(&net.survey("h1")[&GLOBAL])[&leader].last.as_deref(), Some(&before));
+}
+
+/// Keeps the version, the header and the kind of the message, so that it cannot become a message of Raft.
+fn with_damaged_message(frame: &CapturedFrame, rng: &mut Rng) -> CapturedFrame {
+    let (_, header_bytes) = codec::decode_prefix::<Header, STREAM_LIMIT>(&frame.bytes[1..]).expect("a valid header");
+    let mut bytes = frame.bytes.to_vec();
+    let mut message = bytes.split_off(header_bytes + 2);
+    mutate(&mut message, &[CorpusFrame { channel: frame.channel, bytes: frame.bytes.clone() }], rng);
+    bytes.extend(message);
+    CapturedFrame { bytes: bytes.into(), ..frame.clone() }
+}
+
+#[test]
+fn the_voters_still_compare_after_damaged_messages_about_an_earlier_round() {
+    let mut net = cluster();
+    net.captured = Some(Vec::new());
+    verify(&mut net, GLOBAL, None);
+    net.run(seconds(3));
+    assert!(net.survey("v2").contains_key(&GLOBAL));
+    let mut frames = net.captured.take().unwrap();
+    frames.retain(|frame| frame.released().is_none());
+
+    let mut rng = Rng::new(1);
+    for frame in frames.iter().cycle().take(2_000) {
+        net.replay(&with_damaged_message(frame, &mut rng));
+    }
+    let dropped: u64 = VOTERS.iter().map(|name| net.machine(name).status().dropped_frames).sum();
+    assert!((100..2_000).contains(&dropped), "{dropped} were dropped, and the others were handled");
+
+    net.run(seconds(10));
+    for group in [GLOBAL, GroupId::CONTROL] {
+        assert_eq!(verify(&mut net, group, None).finding, ComparisonFinding::Equal);
+    }
 }
