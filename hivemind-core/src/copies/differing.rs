@@ -53,6 +53,17 @@ impl RegionCopies {
         ends
     }
 
+    /// The end of the last differing copy of a group, while its replica may still differ. After a restart, only that copy shows this.
+    pub(super) fn unmended_end(&self, group: GroupId, host: &HostView<'_>) -> Option<LogEnd> {
+        let end = self.differing_ends(host.identity?.epoch.generation).remove(&group)?;
+        if let Some(log) = self.recovered_logs.get(&group) {
+            let snapshot = log.snapshot.as_ref()?;
+            return (snapshot.index <= end.index && snapshot.term <= end.term).then_some(end);
+        }
+        let is_unknown = host.groups.failures().awaits_logs() || host.groups.failures().stopped().contains(&group);
+        (is_unknown || host.groups.overview().awaits_mend(group)).then_some(end)
+    }
+
     fn differing_labels(&self) -> impl Iterator<Item = &CopyLabel> {
         self.set_aside.copies.iter().map(|copy| &copy.label).filter(|label| label.differs())
     }

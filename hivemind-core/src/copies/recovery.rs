@@ -153,6 +153,9 @@ impl RegionCopies {
         let Some(copy) = self.region_copies(&host.view()).copies.into_iter().find(|copy| copy.id() == id && !copy.is_in_use) else {
             return false;
         };
+        if !copy.is_replica && self.unmended_end(copy.group, &host.view()) == Some(copy.end) {
+            return false;
+        }
         if copy.is_replica {
             self.remove_group(copy.group, host);
             self.clear_region_log(copy.group, None, Vec::new());

@@ -137,6 +137,10 @@ impl<'a> Overview<'a> {
         self.replica(id)?.progress
     }
 
+    pub(crate) fn awaits_mend(self, id: GroupId) -> bool {
+        self.active_replica(id).is_some_and(|status| status.awaits_mend)
+    }
+
     pub(crate) fn repair_counts(self, id: GroupId) -> RepairCounts {
         self.replica(id).map(|status| status.repair_counts).unwrap_or_default()
     }

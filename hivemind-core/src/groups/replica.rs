@@ -149,6 +149,8 @@ pub(super) struct ReplicaStatus {
     pub(super) runs: Option<RunTable>,
     /// See [`RaftGroup::stays_behind`].
     pub(super) is_stalled: bool,
+    /// See [`RaftGroup::awaits_mend`].
+    pub(super) awaits_mend: bool,
     /// See [`RaftGroup::loss`].
     pub(super) loss: Option<LogLoss>,
     /// See [`RaftGroup::oldest_log_write`].

@@ -565,6 +565,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             configuration: state.map(StateMachine::configuration),
             needed_voters: state.map(|_| group.needed_voters()),
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
+            awaits_mend: group.awaits_mend(),
             loss: group.loss(),
             is_stalled: group.stays_behind(),
             oldest_log_write: group.oldest_log_write(),

@@ -83,6 +83,11 @@ impl<S: StateMachine> RaftGroup<S> {
         self.backlog.majority.as_ref()
     }
 
+    /// Whether the state is outvoted, or the snapshot is still that of a state which was replaced.
+    pub(crate) fn awaits_mend(&self) -> bool {
+        self.backlog.majority.is_some() || self.raft.snapshot_index() < self.backlog.base
+    }
+
     pub(super) fn set_state_aside(&mut self) {
         let Some(state) = self.state.clone() else { return };
         let end = LogEnd { term: self.raft.last_term(), index: self.raft.applied_index(), time: state.log_time() };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::{Input, MachineInput, Reply};
+use hivemind_core::machine::{Input, InputAnswer, MachineInput, Reply};
 use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, Subject};
 use hivemind_core::wire::codec;
 use hivemind_records::later::{self, LaterCommand};
@@ -80,6 +80,15 @@ fn copies_set_aside(net: &Network) -> Vec<String> {
     net.machine("v3").region_copies().copies.iter().filter(|copy| !copy.is_in_use).map(|copy| copy.id()).collect()
 }
 
+fn restart_until_outvoted(net: &mut Network, name: &str) {
+    net.restart(name);
+    let is_found = |_: &u32| {
+        net.run(Duration::from_millis(5));
+        net.machine(name).region_copies().copies.iter().any(|copy| !copy.is_replica)
+    };
+    (0..6_000).find(is_found).expect("a comparison follows the start");
+}
+
 fn reports_copy(net: &Network) -> bool {
     net.machine("v3").status().problems.iter().any(|problem| problem.finding.message.contains("has set aside a copy of the region global"))
 }
@@ -99,12 +108,7 @@ fn assert_mended_and_set_aside(net: &mut Network) {
 #[test]
 fn a_voter_that_differs_serves_no_wrong_value_also_after_a_restart_and_keeps_its_id() {
     let mut net = cluster_with_wrong_value();
-    net.restart("v3");
-    let is_found = |_: &u32| {
-        net.run(Duration::from_millis(5));
-        !copies_set_aside(&net).is_empty()
-    };
-    (0..6_000).find(is_found).expect("a comparison follows the start");
+    restart_until_outvoted(&mut net, "v3");
     let node = net.node("v3");
     net.isolate("v3", true);
     net.run(seconds(5));
@@ -135,6 +139,20 @@ fn a_copy_that_has_differed_is_a_problem_until_an_operator_deletes_it() {
     net.run(seconds(15));
     assert!(!reports_copy(&net));
     assert_whole(&net, &VOTERS);
+}
+
+#[test]
+fn a_copy_that_has_differed_cannot_be_deleted_before_its_replica_is_mended() {
+    let mut net = cluster_with_wrong_value();
+    restart_until_outvoted(&mut net, "v3");
+    net.isolate("v3", true);
+    net.run(seconds(5));
+    for _ in 0..2 {
+        let id = copies_set_aside(&net).pop().unwrap();
+        assert_eq!(net.answer_to("v3", MachineInput::DeleteRegionCopy { id }), Some(InputAnswer::RegionCopyDeleted(false)));
+        restart(&mut net, &["v3"]);
+    }
+    assert_eq!(read(&mut net, 61), None);
 }
 
 #[test]

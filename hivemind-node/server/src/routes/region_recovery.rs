@@ -64,7 +64,11 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
         return Err(ApiError::new(ApiErrorKind::NotFound, detail));
     };
     if !request.app.handle.delete_region_copy(id).await.map_err(|_| stopped())? {
-        return Err(ApiError::new(ApiErrorKind::Conflict, "its region uses this copy; only a copy that is set aside can be deleted"));
+        let detail = match own.copies.iter().any(|other| other.id() == copy.id() && !other.is_in_use) {
+            true => "this copy has differed, and must stay until this host has mended its region; see `hivemind problems`",
+            false => "its region uses this copy; only a copy that is set aside can be deleted",
+        };
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     tracing::warn!(copy = copy.id(), "deleted a copy of a region over HTTP");
     request.respond(&view, &describe_copy(&own.host, copy))
