@@ -209,6 +209,12 @@ pub enum RegionRecoveryError {
     /// A newer version wrote the copy.
     #[error("this version cannot read the copy: {0}; upgrade this host")]
     Unreadable(String),
+    /// The newest copy, which has this id, may have wrong records.
+    #[error(
+        "the copy of this host has differed from those of the other voters, and may have wrong records; prefer that of another host: see \
+         `hivemind region copies`. To use the copy of this host anyway, pass `--copy {0}`"
+    )]
+    Outvoted(String),
 }
 
 fn anyway(own: Option<&String>) -> String {

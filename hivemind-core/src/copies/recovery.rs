@@ -92,6 +92,10 @@ impl RegionCopies {
         if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(host.keys).map(drop))) {
             return Err(RegionRecoveryError::Unreadable(error.to_string()));
         }
+        let is_unmended = copy.is_replica && self.unmended_end(copy.group, host).is_some();
+        if selected.is_none() && (is_unmended || stored.is_some_and(|stored| stored.label.differs())) {
+            return Err(RegionRecoveryError::Outvoted(copy.id()));
+        }
         let current = state.region(name);
         let command = match current {
             Some((group, region)) if state.may_recover_region(node, region) => ControlOperation::RecoverRegion { node, group },

@@ -3,17 +3,19 @@
 use std::time::Duration;
 
 use hivemind_core::groups::ReplicatedData as _;
-use hivemind_core::ids::RequestId;
-use hivemind_core::machine::{Input, InputAnswer, MachineInput, Reply};
+use hivemind_core::ids::{GroupId, RequestId};
+use hivemind_core::machine::{Input, InputAnswer, MachineInput, RegionRecoveryError, Reply};
 use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, Subject};
 use hivemind_core::wire::codec;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_records::later::{self, LaterCommand};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
 use crate::record_files::{cluster, records};
 use crate::record_repairs::{assert_whole, propose, table};
-use crate::regions::put_within;
+use crate::region_copies::plan;
+use crate::regions::{HOSTS, cluster_of, commit, eu, kill, put_within, region};
 
 const RIGHT: &str = "genuine";
 const WRONG: &str = "altered";
@@ -45,21 +47,21 @@ fn cluster_with_wrong_value() -> Network {
     let mut net = cluster(&VOTERS);
     put(&mut net, "colour", RIGHT);
     purge(&mut net, "k59");
-    stop_and_falsify(&mut net, "v3", RIGHT);
+    stop_and_falsify(&mut net, "v3", GLOBAL, RIGHT);
     net
 }
 
 /// Puts [`WRONG`] in the place of a value of the same length, in the snapshot of a voter.
-fn stop_and_falsify(net: &mut Network, name: &str, value: &str) {
+fn stop_and_falsify(net: &mut Network, name: &str, group: GroupId, value: &str) {
     net.kill(name);
     let disk = &mut net.node_mut(name).disk;
-    let mut log = disk.take_log(GLOBAL).expect("a log");
+    let mut log = disk.take_log(group).expect("a log");
     let snapshot = log.snapshot.as_mut().expect("a snapshot");
     let mut bytes = snapshot.bytes.to_vec();
     let place = place_of(value, &bytes).expect("a small record stays in the manifest");
     bytes[place..place + WRONG.len()].copy_from_slice(WRONG.as_bytes());
     snapshot.bytes = bytes.into();
-    disk.add_logs([(GLOBAL, log)]);
+    disk.add_logs([(group, log)]);
 }
 
 /// A read at `v3` that needs no quorum.
@@ -156,6 +158,29 @@ fn a_copy_that_has_differed_cannot_be_deleted_before_its_replica_is_mended() {
 }
 
 #[test]
+fn a_region_continues_with_an_outvoted_copy_only_if_the_operator_names_it() {
+    let mut net = Network::new();
+    (net.has_region, net.uses_files) = (true, true);
+    let mut net = cluster_of(net, &HOSTS[..3]);
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    let (group, _) = region(&net, "v1").unwrap();
+    for (key, value) in [("colour", RIGHT), ("other", "1")] {
+        assert!(put_within(&mut net, ("v1", group), key, value.into(), seconds(7)));
+    }
+    let command = later::encode(&LaterCommand::Purge { stream: table(), key: Subject::new("other").unwrap(), author: "v1".into() });
+    net.handle("v1", Input::ProposeToGroup { request: RequestId(1), group, command: command.into() });
+    net.run(seconds(7));
+    stop_and_falsify(&mut net, "r3", group, RIGHT);
+    restart_until_outvoted(&mut net, "r3");
+    kill(&mut net, &["r1", "r2"]);
+    net.run(seconds(20));
+
+    let refused = plan(&mut net, "r3", &eu(), None);
+    let Err(RegionRecoveryError::Outvoted(id)) = &refused else { panic!("{refused:?}") };
+    plan(&mut net, "r3", &eu(), Some(id.as_str())).expect("the operator has chosen the copy");
+}
+
+#[test]
 fn two_voters_that_are_wrong_in_different_ranges_are_both_mended() {
     let faults = [("v2", "rounded"), ("v3", RIGHT)];
     let mut net = cluster(&VOTERS);
@@ -164,7 +189,7 @@ fn two_voters_that_are_wrong_in_different_ranges_are_both_mended() {
     }
     purge(&mut net, "k59");
     for (name, value) in faults {
-        stop_and_falsify(&mut net, name, value);
+        stop_and_falsify(&mut net, name, GLOBAL, value);
         net.restart(name);
     }
     net.run(seconds(30));

@@ -34,7 +34,7 @@ fn hosts_with_set_aside(net: &Network) -> Vec<String> {
     all_copies(net).iter().map(|host| host.host.to_string()).filter(|name| !set_aside(net, name).is_empty()).collect()
 }
 
-fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<&str>) -> Result<ControlOperation, RegionRecoveryError> {
+pub(crate) fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<&str>) -> Result<ControlOperation, RegionRecoveryError> {
     let others: Vec<HostCopies> = all_copies(net).into_iter().filter(|host| host.host.as_str() != at).collect();
     match net.answer_to(at, MachineInput::PlanRegionRecovery { name: name.clone(), selected: copy.map(String::from), others }) {
         Some(InputAnswer::RegionRecoveryPlan(plan)) => plan,
