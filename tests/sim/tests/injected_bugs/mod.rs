@@ -35,6 +35,7 @@ const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::ForgetfulVoterStays, 16),
     (InjectedBug::LostEntriesIgnored, 2),
     (InjectedBug::RenumberedBatch, 24),
+    (InjectedBug::RepeatedReadContext, 16),
     (InjectedBug::ReplacedVoterDeletesCopy, 1),
     (InjectedBug::ShortVoterStopsWrites, 1),
     (InjectedBug::SingleReporterSuffices, 3),
@@ -222,11 +223,11 @@ fn a_lifetime_that_a_clock_jump_ends_is_found() {
 /// One test per bug, so that they run in parallel: the bug, the invariant that it breaks, and another one that it may
 /// break first.
 macro_rules! bugs {
-    ($($claim:ident: $bug:ident => $invariant:ident $(, after $consequence:ident)?;)+) => {
+    ($($claim:ident: $bug:ident => $invariant:ident $(, after $consequence:ident)*;)+) => {
         $(
             #[test]
             fn $claim() {
-                assert_found_by(InjectedBug::$bug, Invariant::$invariant, &[$(Invariant::$consequence)?]);
+                assert_found_by(InjectedBug::$bug, Invariant::$invariant, &[$(Invariant::$consequence),*]);
             }
         )+
     };
@@ -234,8 +235,8 @@ macro_rules! bugs {
 
 bugs! {
     a_view_without_announced_restarts_is_found: ViewMissesRestarts => S1;
-    // A node that applied a different event acknowledges a position that no other node has.
-    an_apply_that_reads_a_clock_is_found: ApplyReadsClock => S2, after S8;
+    // A node that applied a different event acknowledges a position that no other node has. The voters may notice it first.
+    an_apply_that_reads_a_clock_is_found: ApplyReadsClock => S2, after S8, after S18;
     a_skipped_event_is_found: SkippedEvent => S3;
     // Two subscribers that each accept the other's version may never agree.
     an_accepted_older_config_is_found: AcceptedOlderConfig => S4, after L1;
