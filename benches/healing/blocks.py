@@ -1,6 +1,5 @@
 """Damages one live block of a voter after the other, and checks each answer of that voter."""
 
-import contextlib
 import http.client
 import itertools
 import random
@@ -11,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from filling import create, fill, subject, value
-from harness import Cluster, CommandError, Node, paused, three_voters, until, wait_until
+from harness import Cluster, Node, paused, three_voters, until, wait_until
 from harness.disk import Damage, Fault, Files
 from harness.report import Figures
 from writer import Writer
@@ -88,16 +87,8 @@ def cause(cluster: Cluster, victim: Node, case: Case, generator: random.Random) 
         return victim.disk.damage(case.files, case.fault, generator)
 
 
-def nightly_backup(voter: Node) -> None:
-    """Stands for the daily check, which finds the damage too."""
-    with contextlib.suppress(CommandError):
-        voter.hivemind("backup", "--force", voter.folder / "backup", timeout=600)
-    for path in voter.folder.glob("backup*"):
-        path.unlink()
-
-
 def await_repair(cluster: Cluster, case: Case, damage: Damage, what: str) -> None:
-    """`region verify` also checks logs and snapshots, in place of the daily check."""
+    """`region verify` also checks all files, in place of the daily check."""
 
     def is_repaired() -> bool:
         are_equal = cluster.has_equal_copies()
@@ -124,8 +115,6 @@ def blocks(count: int, seed: int) -> Figures:
                 start = time.monotonic()
                 what = f"block {number} of seed {seed} ({case.files}, {case.fault}, {case.daemon}, at byte {damage.offset})"
                 until(reader.read_all)
-                if case.files is Files.RECORDS and damage.is_on_disk():
-                    nightly_backup(victim)
                 await_repair(cluster, case, damage, what)
                 repairs.append(time.monotonic() - start)
                 print(f"{what}: equal after {repairs[-1]:.1f} s; {reader.wrong} wrong answers so far", flush=True)

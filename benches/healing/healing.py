@@ -4,6 +4,7 @@ It takes about 25 minutes, 7 GB in the folder for temporary files, and 3 GB of m
 """
 
 import argparse
+import contextlib
 import hashlib
 import os
 import random
@@ -13,15 +14,23 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from blocks import blocks, nightly_backup
+from blocks import blocks
 from comparing import bugs, rate, verify
 from drill.plan import parse_duration
 from filling import BATCH, MB, create, fill, fill_megabytes, value
-from harness import PROGRAMS, Cluster, Node, three_voters, wait_until
+from harness import PROGRAMS, Cluster, CommandError, Node, three_voters, wait_until
 from harness.disk import Files
 from harness.report import Figure, Figures, caught, report
 from memory import churn, long_keys
 from writer import Writer
+
+
+def nightly_backup(voter: Node) -> None:
+    """Stands for the daily check, which finds the damage too."""
+    with contextlib.suppress(CommandError):
+        voter.hivemind("backup", "--force", voter.folder / "backup", timeout=600)
+    for path in voter.folder.glob("backup*"):
+        path.unlink()
 
 
 def flip(path: Path) -> None:
