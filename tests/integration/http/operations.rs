@@ -109,10 +109,11 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
             }
-            let is_of_records = ["kv", "streams", "sessions", "transactions", "purge", "renew", "losses", "host/queue", "host/set-aside"]
-                .iter()
-                .any(|name| path.starts_with(&format!("/api/v1/{name}")))
-                || is_of_registry;
+            let is_of_records =
+                ["kv", "streams", "sessions", "transactions", "purge", "renew", "losses", "date", "host/queue", "host/set-aside"]
+                    .iter()
+                    .any(|name| path.starts_with(&format!("/api/v1/{name}")))
+                    || is_of_registry;
             if is_of_records && !is_of_registry {
                 // Another operation may have deleted them.
                 for needed in ["/api/v1/streams/orders", "/api/v1/streams/orders/consumers/billing", "/api/v1/kv/settings/colour"] {
