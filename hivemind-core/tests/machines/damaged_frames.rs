@@ -248,13 +248,23 @@ fn raft_message(attack: &mut Attack, from: &str, to: &str) -> Vec<u8> {
     message.write_to_bytes().expect("writing to memory succeeds")
 }
 
+fn dropped_by_followers(attack: &Attack) -> u64 {
+    VOTERS[1..].iter().map(|name| attack.net.machine(name).status().dropped_frames).sum()
+}
+
 /// Raft trusts its voters, so a malicious voter can damage the group. But it cannot make a node panic.
 #[test]
 fn forged_raft_messages_of_a_voter_cause_no_panic() {
     for seed in 0..4 {
         let mut attack = Attack::new(seed);
+        let mut dropped_frames = 0;
         for round in 0..4_000 {
             let to = VOTERS[1 + round % 2];
+            // A voter leaves the group if the leader contradicts its committed entries. No further message would reach raft-rs.
+            if attack.net.phase(to) != Some(Phase::Member) {
+                dropped_frames += dropped_by_followers(&attack);
+                attack = Attack { rng: attack.rng, ..Attack::new(seed) };
+            }
             let mut bytes = raft_message(&mut attack, "v1", to);
             if attack.rng.below(3) == 0 {
                 mutate(&mut bytes, &attack.corpus, &mut attack.rng);
@@ -266,7 +276,7 @@ fn forged_raft_messages_of_a_voter_cause_no_panic() {
                 attack.net.run(Duration::from_millis(20));
             }
         }
-        let dropped_frames = VOTERS[1..].iter().map(|name| attack.net.machine(name).status().dropped_frames).sum::<u64>();
+        dropped_frames += dropped_by_followers(&attack);
         assert!((500..3_500).contains(&dropped_frames), "{dropped_frames} of 4000 were dropped, the others reached raft-rs");
     }
 }
