@@ -200,8 +200,10 @@ fn is_run_by(line: &str, arguments: &str) -> bool {
         let has_capitals = word.as_bytes().windows(2).any(|pair| pair.iter().all(u8::is_ascii_uppercase));
         has_capitals || word.contains('…') || word.trim_start_matches('\'').starts_with('{') || EXAMPLE_IDS.contains(&word)
     };
-    line.split("hivemind ").skip(1).any(|command| {
-        let mut typed = command.split_whitespace().map(|word| word.trim_end_matches([')', ';', '"']));
+    let is_program = |word: &str| word.ends_with("hivemind") && !word.starts_with('/');
+    let words: Vec<&str> = line.split_whitespace().collect();
+    words.split(|word| is_program(word)).skip(1).any(|command| {
+        let mut typed = command.iter().map(|word| word.trim_end_matches([')', ';', '"']));
         let mut printed = arguments.split_whitespace().take_while(|word| *word != "#").map(|word| word.trim_end_matches([')', ';', '"']));
         printed.all(|word| typed.next().is_some_and(|typed| typed == word || is_placeholder(word)))
     })
