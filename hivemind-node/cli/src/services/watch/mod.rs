@@ -65,6 +65,8 @@ impl Watcher<'_> {
         let mut waiting: Option<(Source, Option<Instant>)> = None;
         loop {
             let (lists, mut used) = (self.lists.borrow_and_update().clone(), BTreeSet::new());
+            // A list that arrives during the rendering counts only for the next one.
+            let answered: BTreeSet<_> = lists.keys().cloned().collect();
             let (applied, stop) = finish(self.output.apply(self.args.list.as_ref(), lists, &mut used, self.printer), &mut signals).await;
             used.iter().for_each(|source| self.followers.add(source));
             let (has_output, is_failing, former) = (applied.is_ok(), matches!(applied, Err(NoOutput::Failed(_))), waiting.take());
@@ -76,7 +78,7 @@ impl Watcher<'_> {
                 }
                 Err(NoOutput::WaitsFor(source)) => {
                     // If the node has answered, the source does not exist.
-                    let time = if self.lists.borrow().contains_key(&source) { Duration::ZERO } else { FIRST_LIST_TIMEOUT };
+                    let time = if answered.contains(&source) { Duration::ZERO } else { FIRST_LIST_TIMEOUT };
                     let same = former.filter(|(same, at)| *same == source && (at.is_none() || !time.is_zero()));
                     waiting = same.or(Some((source, Some(Instant::now() + time))));
                 }
