@@ -1,0 +1,106 @@
+//! The client of a state machine in a program that runs a node.
+
+use std::marker::PhantomData;
+
+use bytes::Bytes;
+use hivemind_core::ids::NodeName;
+use hivemind_core::message::GroupOutcome;
+use hivemind_core::wire::codec;
+use serde::Serialize;
+use thiserror::Error;
+
+use super::StateMachine;
+use super::replica::{MAX_QUERY_BYTES, Reply, group_of};
+use crate::handle::NodeHandle;
+
+/// Why a command or a query has no result.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum StateMachineError {
+    /// The state machine has no leader, or too many requests. Nothing was changed.
+    #[error(
+        "the state machine does not answer; try again. It needs a majority of the voters, and each node must install it from its first start"
+    )]
+    Unavailable,
+    /// The request is invalid, too large, or not permitted. Nothing was changed.
+    #[error("{0}")]
+    Refused(String),
+    /// There was no answer in time.
+    #[error("the state machine did not answer in time, so the command may have been applied or not; query it before you try again")]
+    OutcomeUnknown,
+    /// The command was applied, but its result is too large, or has another type.
+    #[error("the command was applied, but {0}; do not send it again")]
+    OutputLost(String),
+}
+
+impl StateMachineError {
+    /// Whether the command may have had its effect, or may still have it.
+    pub fn may_have_changed(&self) -> bool {
+        matches!(self, StateMachineError::OutcomeUnknown | StateMachineError::OutputLost(_))
+    }
+}
+
+/// Sends commands and queries to a [`StateMachine`], from any member. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Replicated<M> {
+    node: NodeHandle,
+    machine: PhantomData<fn() -> M>,
+}
+
+impl NodeHandle {
+    /// The client of a [`StateMachine`] that this node has installed.
+    pub fn replicated<M: StateMachine>(&self) -> Replicated<M> {
+        Replicated { node: self.clone(), machine: PhantomData }
+    }
+}
+
+impl<M: StateMachine> Replicated<M> {
+    /// Applies a command at most once, and returns its result. It is then on the disks of a majority. The node repeats it at a new leader.
+    ///
+    /// # Errors
+    /// [`StateMachineError`].
+    pub async fn propose(&self, command: &M::Command) -> Result<M::Output, StateMachineError> {
+        let refusal = match self.node.send_command(group_of(M::NAME), to_json(command)?.into(), true).await {
+            GroupOutcome::Applied { result, .. } => return Reply::parse(&result).map_err(StateMachineError::OutputLost),
+            GroupOutcome::Unknown => return Err(StateMachineError::OutcomeUnknown),
+            GroupOutcome::NoLeader | GroupOutcome::Busy => return Err(StateMachineError::Unavailable),
+            GroupOutcome::Denied { result } => String::from_utf8_lossy(&result).into_owned(),
+            GroupOutcome::TooLarge { bytes, limit } => format!("the command has {bytes} bytes; the limit is {limit}"),
+            GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace => {
+                "the disk of the leader is almost full; free some space there".to_owned()
+            }
+            GroupOutcome::Invalid => "the leader cannot parse the command; upgrade the program on all voters first".to_owned(),
+        };
+        Err(StateMachineError::Refused(refusal))
+    }
+
+    /// Answers a query from a state that has all commands that were acknowledged before (linearizable).
+    ///
+    /// # Errors
+    /// [`StateMachineError::Unavailable`] and [`StateMachineError::Refused`].
+    pub async fn query(&self, query: &M::Query) -> Result<M::Output, StateMachineError> {
+        let json = Bytes::from(to_json(query)?);
+        if json.len() > MAX_QUERY_BYTES {
+            return Err(StateMachineError::Refused(format!("the query has {} bytes; the limit is {MAX_QUERY_BYTES}", json.len())));
+        }
+        let reply = self.node.query_group(group_of(M::NAME), codec::encode(&json).into(), true).await;
+        Reply::parse(&reply.ok_or(StateMachineError::Unavailable)?).map_err(StateMachineError::Refused)
+    }
+
+    /// The voter that leads the state machine. Only voters know it.
+    pub async fn leader(&self) -> Option<NodeName> {
+        let leader = self.node.query(|machine| machine.groups().find(|status| status.group == group_of(M::NAME))?.leader).await.ok()??;
+        Some(self.node.view()?.member(leader)?.name.clone())
+    }
+
+    /// The voters that keep the state. It survives the failure of fewer than half of them. Only voters know them.
+    pub async fn voters(&self) -> Vec<NodeName> {
+        let status = self.node.query(|machine| machine.groups().find(|status| status.group == group_of(M::NAME))).await;
+        let (Ok(Some(status)), Some(view)) = (status, self.node.view()) else { return Vec::new() };
+        status.voters.into_iter().filter_map(|voter| Some(view.member(voter)?.name.clone())).collect()
+    }
+}
+
+fn to_json(request: &impl Serialize) -> Result<Vec<u8>, StateMachineError> {
+    serde_json::to_vec(request).map_err(|error| StateMachineError::Refused(format!("the request has no form in JSON: {error}")))
+}
