@@ -252,6 +252,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     const MAX_PROPOSAL_BYTES: usize = MAX_COMMAND_BYTES + 512;
     const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
     const HAS_LARGE_STATE: bool = true;
+    const RUNS_PROGRAM: bool = D::RUNS_PROGRAM;
 
     fn apply(&mut self, proposal: &Proposal<Batch>, _keys: &dyn Keys) -> Result<(Vec<D::Topic>, BatchOutcome), ReadError> {
         if let Some(known) = self.known_outcome(proposal.id, Some(&proposal.command)) {

@@ -46,6 +46,9 @@ pub(crate) trait StateMachine: Clone {
     /// snapshots.
     const HAS_LARGE_STATE: bool;
 
+    /// Whether the state runs the code of a program. Then a job encodes its snapshots, and the owner decides when commands are applied.
+    const RUNS_PROGRAM: bool = false;
+
     /// Applies a command. A second proposal with the same id changes nothing and has the same outcome.
     ///
     /// # Errors

@@ -18,6 +18,9 @@ pub trait ReplicatedData: Clone + Send + 'static {
     const KIND: &'static str = "the Raft group";
     /// The size after which a result is cut. The state of the group contains the recent results.
     const MAX_RESULT_BYTES: usize = 4 << 10;
+    /// Whether queries and snapshots run the code of a program, which may be slow. The group then runs them beside Raft, each on a clone.
+    /// No query of such data waits for a change, and no command of it fails with a [`ReadError`].
+    const RUNS_PROGRAM: bool = false;
 
     /// A question about the data.
     type Query: DeserializeOwned + Send;
@@ -178,6 +181,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// # Errors
     /// [`SnapshotError`] if the bytes are not a valid snapshot.
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
+
+    /// Slow work that a clone or [`ReplicatedData::decode`] has put off, and that the next command would have to do. If the data
+    /// [runs a program](Self::RUNS_PROGRAM), the group does it beside Raft. An error stops the replica, and is a text for operators.
+    fn preparation(&self) -> Option<Box<dyn FnOnce() -> Result<(), String> + Send>> {
+        None
+    }
 
     /// Set if the data can keep a part of itself in files. Only regions do.
     fn file_backed(&self) -> Option<&dyn FileBacked> {

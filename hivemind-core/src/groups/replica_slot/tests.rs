@@ -1,0 +1,101 @@
+//! Tests of two replicas that exchange their messages directly.
+
+use std::time::Duration;
+
+use imbl::OrdMap;
+
+use super::*;
+use crate::fixture::TestContext;
+use crate::groups::channel::{Batch, BatchOutcome};
+use crate::message::{GroupMessage, Message};
+use crate::regions::Region;
+
+type Voter = (ReplicaSlot<Region>, TestContext);
+
+/// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`.
+fn tick(voters: &mut [Voter]) {
+    for (replica, test) in voters.iter_mut() {
+        test.now.time = test.now.time + test.settings.raft.tick;
+        replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new(), name: String::new() }, &mut test.ctx());
+    }
+    for turn in 0..40 {
+        let (replica, test) = &mut voters[turn % voters.len()];
+        replica.process(true, &mut test.ctx());
+        for output in replica.take_outputs() {
+            if let ReplicaOutput::Persist { number, .. } = output {
+                replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx());
+            }
+        }
+        let from = test.node;
+        let sent = test.sent();
+        for sent in sent {
+            if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
+                let (replica, test) = &mut voters[(turn + 1) % 2];
+                let message = message.map(Batch::from, BatchOutcome::Whole);
+                replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx());
+            }
+        }
+    }
+}
+
+fn leader_and_follower() -> [Voter; 2] {
+    let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), Region::new()), TestContext::new(number)));
+    let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
+    voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
+    (0..50).for_each(|_| tick(&mut voters));
+    voters.sort_by_key(|(replica, _)| replica.status().leader != replica.status().node);
+    voters
+}
+
+#[test]
+fn proposals_that_arrive_together_share_one_message() {
+    let [(mut leader, mut test), _] = leader_and_follower();
+    for counter in 1..=20 {
+        let id = ProposalId { node: test.node, boot: test.ctx().boot, counter };
+        let proposal = Proposal { id, time: test.now.wall, command: vec![0; 100].into() };
+        leader.group.as_mut().unwrap().append_with_next_write(proposal, test.now.time + Duration::from_secs(1));
+    }
+    leader.process(true, &mut test.ctx());
+    let sizes: Vec<usize> = test.sent().iter().map(|sent| crate::wire::codec::encode(&sent.message).len()).collect();
+    assert!(matches!(sizes[..], [size] if size > 2_000), "{sizes:?}");
+}
+
+#[test]
+fn a_voter_believes_a_notice_of_its_removal_only_if_it_is_behind() {
+    let [(_, leader), (mut follower, mut test)] = leader_and_follower();
+    for (raft_index, stays) in [(1, true), (1_000, false)] {
+        follower.handle(ReplicaInput::Message { from: leader.node, message: GroupMessage::NotInGroup { raft_index } }, &mut test.ctx());
+        assert_eq!(follower.status().is_voter_or_learner, stays);
+    }
+}
+
+#[test]
+fn a_leader_begins_its_term_once_for_each_jump_of_its_clock() {
+    let mut voters = leader_and_follower();
+    let (leader, test) = &mut voters[0];
+    let before = leader.status().position.unwrap();
+
+    for jump in [3_600_000, 0, 1_000, 0] {
+        test.now.wall = Timestamp(test.now.wall.0 + jump);
+        leader.process(true, &mut test.ctx());
+    }
+    tick(&mut voters);
+    assert_eq!(voters[0].0.status().position, Some(before.next().next()));
+}
+
+#[test]
+fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards() {
+    let mut voters = leader_and_follower();
+    let [(leader, test), (_, follower)] = &mut voters;
+    let before = leader.status().position.unwrap();
+
+    leader.group.as_mut().unwrap().transfer_leadership(follower.node);
+    test.now.wall = Timestamp(test.now.wall.0 + 3_600_000);
+    leader.process(true, &mut test.ctx());
+    assert!(leader.take_outputs().is_empty(), "the owner would process again, without end");
+
+    let _lost_transfer = test.sent();
+    leader.group.as_mut().unwrap().transfer_leadership(test.node);
+    tick(&mut voters);
+    assert_eq!(voters[0].0.status().position, Some(before.next()));
+}
