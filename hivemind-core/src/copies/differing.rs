@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 
 use super::set_aside::{CopyLabel, NO_HISTORY};
-use super::{ControlCopy, HostView, Output, RegionCopies};
+use super::{ControlCopy, HostAccess, HostView, Output, RegionCopies};
 use crate::groups::{FrozenCopy, LogEnd};
 use crate::ids::GroupId;
 use crate::regions::GLOBAL;
 
-/// A fault that returns after each repair must not fill the disk. Beyond this number for one group, a copy replaces the one before it.
+/// A fault that returns after each repair must not fill the disk, and only an operator may delete these copies. So the replica stops when its
+/// group has this many.
 const MAX_COPIES: usize = 8;
 
 impl RegionCopies {
@@ -33,11 +34,18 @@ impl RegionCopies {
         };
         let write = self.set_aside.store(label, data);
         self.outputs.push_back(Output::Persist(write));
+    }
 
-        let mut earlier: Vec<&CopyLabel> = self.differing_labels().filter(|label| label.group == group && label.end != end).collect();
-        earlier.sort_by_key(|label| (label.history, label.end.term, label.end.index));
-        let surplus: Vec<CopyLabel> = earlier.into_iter().skip(MAX_COPIES - 1).cloned().collect();
-        self.delete_copies(|copy| surplus.contains(&copy.label));
+    /// Stops a replica that has just differed once too often. After a restart, it is mended like any other.
+    pub(crate) fn stop_if_it_keeps_differing(&self, group: GroupId, host: &mut HostAccess<'_>) {
+        let count = self.differing_labels().filter(|label| label.group == group).count();
+        if count >= MAX_COPIES {
+            let error = format!(
+                "its copy keeps differing from those of the other voters, and `hivemind region copies` lists {count} that are set aside. The \
+                 disk or the memory may be faulty"
+            );
+            host.groups.handle_failure(group, error);
+        }
     }
 
     /// The last entry at which the data of each group has differed.

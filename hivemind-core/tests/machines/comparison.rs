@@ -125,6 +125,26 @@ fn the_last_write_with_another_effect_is_found_and_mended_also_on_the_leader() {
 }
 
 #[test]
+fn a_copy_that_keeps_differing_stops_and_none_is_deleted() {
+    let mut net = cluster();
+    let set_aside = |net: &Network| net.machine("v3").region_copies().copies.iter().filter(|copy| !copy.is_replica).count();
+    for count in 1..=9 {
+        falsify_value(&mut net, [SENT, "altered"]);
+        net.run(seconds(20));
+        let has_stopped = net.machine("v3").status().problems.iter().any(|problem| problem.finding.message.contains("keeps differing"));
+        assert_eq!(has_stopped, count >= 8, "{count}");
+        if has_stopped {
+            assert!(put(&mut net, "v3"), "the other voters continue");
+            net.kill("v3");
+            net.restart("v3");
+            net.run(seconds(20));
+        }
+        assert!(!has_value(&net, "v3", "altered"));
+        assert_eq!(set_aside(&net), count);
+    }
+}
+
+#[test]
 fn without_a_majority_nothing_stops_until_an_operator_chooses() {
     let mut net = cluster();
     falsify_value(&mut net, ["altered", "changed"]);

@@ -137,7 +137,10 @@ impl Machine {
             }
             GroupsOutput::Differs { group, end, data } => {
                 let control = self.control_copy();
-                self.with_copies(|copies, host| copies.set_differing_copy_aside(group, end, &*data, control, &host.view()));
+                self.with_copies(|copies, host| {
+                    copies.set_differing_copy_aside(group, end, &*data, control, &host.view());
+                    copies.stop_if_it_keeps_differing(group, host);
+                });
             }
             GroupsOutput::ObsoleteFiles { group, files } => self.copies.discard_files(group, &files),
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
