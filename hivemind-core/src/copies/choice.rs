@@ -31,12 +31,15 @@ pub struct CopyInfo {
     pub has_leader: bool,
     /// The voters of the Raft group, if the replica runs.
     pub voters: BTreeSet<NodeId>,
+    /// Whether it has differed from the copies of the other voters, and is not mended. The encoding of this type lacks it.
+    #[serde(skip)]
+    pub differs: bool,
 }
 
 impl CopyInfo {
     /// A copy that is set aside.
     pub(super) fn new(region: Option<RegionName>, group: GroupId, end: LogEnd) -> Self {
-        CopyInfo { region, group, end, revision: None, is_in_use: false, is_replica: false, has_leader: false, voters: BTreeSet::new() }
+        CopyInfo { region, group, end, revision: None, is_in_use: false, is_replica: false, has_leader: false, voters: BTreeSet::new(), differs: false }
     }
 
     /// The text with which operators select the copy on its host.

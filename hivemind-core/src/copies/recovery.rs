@@ -36,7 +36,8 @@ impl RegionCopies {
 
     fn replica_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<CopyInfo> {
         let label = self.set_aside.label_of(group);
-        let replica = |end| CopyInfo { is_replica: true, ..CopyInfo::new(label.map(|label| label.name), group, end) };
+        let differs = self.unmended_end(group, host).is_some();
+        let replica = |end| CopyInfo { is_replica: true, differs, ..CopyInfo::new(label.map(|label| label.name), group, end) };
         if let Some(log) = self.recovered_logs.get(&group) {
             return LogEnd::of(log, snapshot_time).map(replica);
         }
@@ -92,8 +93,7 @@ impl RegionCopies {
         if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(host.keys).map(drop))) {
             return Err(RegionRecoveryError::Unreadable(error.to_string()));
         }
-        let is_unmended = copy.is_replica && self.unmended_end(copy.group, host).is_some();
-        if selected.is_none() && (is_unmended || stored.is_some_and(|stored| stored.label.differs())) {
+        if selected.is_none() && copy.differs {
             return Err(RegionRecoveryError::Outvoted(copy.id()));
         }
         let current = state.region(name);

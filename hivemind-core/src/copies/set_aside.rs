@@ -67,7 +67,7 @@ impl CopyLabel {
     }
 
     pub(super) fn info(&self) -> CopyInfo {
-        CopyInfo { revision: Some(self.revision), ..CopyInfo::new(self.name().cloned(), self.group, self.end) }
+        CopyInfo { revision: Some(self.revision), differs: self.differs(), ..CopyInfo::new(self.name().cloned(), self.group, self.end) }
     }
 }
 

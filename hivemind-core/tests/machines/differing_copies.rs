@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, RequestId};
+use hivemind_core::internal::continues_outvoted_copy;
 use hivemind_core::machine::{Input, InputAnswer, MachineInput, RegionRecoveryError, Reply};
 use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, Subject};
 use hivemind_core::wire::codec;
@@ -14,6 +15,7 @@ use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
 use crate::record_files::{cluster, records};
 use crate::record_repairs::{assert_whole, propose, table};
+use crate::recovery::recover;
 use crate::region_copies::plan;
 use crate::regions::{HOSTS, cluster_of, commit, eu, kill, put_within, region};
 
@@ -178,6 +180,26 @@ fn a_region_continues_with_an_outvoted_copy_only_if_the_operator_names_it() {
     let refused = plan(&mut net, "r3", &eu(), None);
     let Err(RegionRecoveryError::Outvoted(id)) = &refused else { panic!("{refused:?}") };
     plan(&mut net, "r3", &eu(), Some(id.as_str())).expect("the operator has chosen the copy");
+}
+
+#[test]
+fn an_outvoted_copy_of_global_is_marked_and_can_still_continue_the_cluster() {
+    let mut net = cluster_with_wrong_value();
+    restart_until_outvoted(&mut net, "v3");
+    kill(&mut net, &["v1", "v2"]);
+    for _ in 0..2 {
+        net.run(seconds(20));
+        let recovery = net.plan_recovery("v3", 0, 1).unwrap();
+        assert!(continues_outvoted_copy(net.machine("v3"), &recovery));
+        assert!(net.machine("v3").region_copies().copies.iter().all(|copy| copy.differs));
+        restart(&mut net, &["v3"]);
+    }
+
+    net.run(seconds(20));
+    recover(&mut net, "v3", None).unwrap();
+    restart(&mut net, &["v3"]);
+    assert!(read(&mut net, 61).is_some_and(|answer| place_of(WRONG, &answer).is_some()));
+    assert!(net.machine("v3").region_copies().copies.iter().all(|copy| copy.differs != copy.is_replica));
 }
 
 #[test]

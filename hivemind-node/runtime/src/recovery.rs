@@ -6,6 +6,7 @@ use std::str::FromStr;
 use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys as _;
+use hivemind_core::internal::continues_outvoted_copy;
 use hivemind_core::machine::{InputAnswer, Machine, MachineInput, Phase, RecoveryError};
 use hivemind_core::wire::certificate_authority::CertificateBytes;
 use hivemind_core::wire::codec;
@@ -145,16 +146,21 @@ impl NodeHandle {
 
     /// Continues the cluster with this voter, or follows another voter that does. `None` if the node has stopped.
     ///
-    /// A node that hears its leader does not follow: [`RecoveryError::HearsLeader`].
+    /// A node that hears its leader does not follow: [`RecoveryError::HearsLeader`]. A voter does not continue with a copy that has
+    /// differed from the others: [`RecoveryError::Outvoted`].
     pub async fn recover(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let recovery = statement.0.recovery.clone();
         if self.query(move |machine: &Machine| machine.would_leave_working_cluster(&recovery)).await.ok()? {
             return Some(Err(RecoveryError::HearsLeader));
         }
+        let recovery = statement.0.recovery.clone();
+        if self.query(move |machine: &Machine| continues_outvoted_copy(machine, &recovery)).await.ok()? {
+            return Some(Err(RecoveryError::Outvoted));
+        }
         self.force_recovery(statement).await
     }
 
-    /// Like [`recover`](Self::recover), but the node follows even if it hears its leader. The cluster that it leaves may lose its majority.
+    /// Like [`recover`](Self::recover), without these two checks. The cluster that the node leaves may lose its majority.
     pub async fn force_recovery(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let (response, received) = oneshot::channel();
         self.requests.send(Request::Recover { recovery: Box::new(statement.0), response }).await.ok()?;

@@ -166,6 +166,12 @@ pub enum RecoveryError {
         "the region global has stopped on this host, so it cannot set its copy aside; repair what `hivemind problems` shows, and try again"
     )]
     GlobalHasStopped,
+    /// The cluster would continue with a copy that has differed from those of the other voters.
+    #[error(
+        "the copy of this host has differed from those of the other voters, and may have wrong data. Prefer another voter: stop the daemon \
+         here, and run the command there. Or restore a backup. To continue with this copy anyway, pass --outvoted-copy"
+    )]
+    Outvoted,
 }
 
 /// Why a config was not published. The caller is at fault.

@@ -7,8 +7,10 @@ use crate::context::DropReason;
 use crate::events::EventLog;
 use crate::ids::{GroupId, NodeId};
 use crate::machine::Machine;
-use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
+use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus};
+use crate::regions::GLOBAL;
 use crate::wire::feature;
+use crate::wire::recovery::Recovery;
 
 /// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the group is not compared.
 pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus> {
@@ -21,6 +23,20 @@ pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus>
 /// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk too.
 pub fn requested_verifications(machine: &Machine) -> u64 {
     machine.requested_verifications
+}
+
+/// Whether a recovery continues the cluster with an outvoted copy of this node. A driver refuses that, unless the operator insists.
+pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
+    if recovery.voter != machine.keys.public() {
+        return false;
+    }
+    let has_lost_vote = |group: GroupId| {
+        let last = comparison(machine, group).and_then(|status| status.last);
+        last.is_some_and(|verdict| verdict.finding == ComparisonFinding::Outvoted && verdict.differing.contains(&machine.node()))
+    };
+    // Only `global` is mended, so its last verdict may be outdated. The other groups set nothing aside, so only their verdicts tell.
+    let mut unmended = recovery.kept_until.keys().copied().filter(|group| *group != GLOBAL && !group.is_created_region());
+    unmended.any(has_lost_vote) || machine.region_copies().copies.iter().any(|copy| copy.group == GLOBAL && copy.is_replica && copy.differs)
 }
 
 /// The members that may have a copy of a group.

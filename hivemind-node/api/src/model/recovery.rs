@@ -34,7 +34,7 @@ pub struct RecoveryBody {
 pub struct RecoveryOptions {
     /// The statement of the plan. Members follow without further action if it is signed with the recovery key.
     pub statement: String,
-    /// Follow another voter although this node hears the leader of a working cluster.
+    /// Follow another voter although this node hears the leader of a working cluster, or continue with this voter although its copy is outvoted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
 }

@@ -32,6 +32,35 @@ pub struct RegionCopy {
     pub time: String,
 }
 
+/// [`RegionCopies`], with all that is known about each copy.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "RegionCopies", description = "The copies of regions in the cluster.")]
+#[non_exhaustive]
+pub struct RegionCopyReports {
+    /// The copies, sorted by region. Of each region, the newest comes first.
+    pub copies: Vec<RegionCopyReport>,
+    /// The hosts that did not answer. They may have further copies.
+    pub silent_hosts: Vec<String>,
+}
+
+/// A copy of a region on one host, and whether it can be trusted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct RegionCopyReport {
+    /// The copy.
+    #[serde(flatten)]
+    pub copy: RegionCopy,
+    /// Whether it has differed from the copies of the other voters, and may have wrong records.
+    #[serde(default)]
+    pub outvoted: bool,
+}
+
+impl From<RegionCopy> for RegionCopyReport {
+    fn from(copy: RegionCopy) -> Self {
+        RegionCopyReport { copy, outvoted: false }
+    }
+}
+
 /// What the purge of a key has removed, and which copies it leaves alone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{
-    MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult, WholeRecoveryPlan,
+    MemberRef, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult, WholeRecoveryPlan,
 };
 use hivemind_core::regions::GLOBAL;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement};
@@ -34,6 +34,9 @@ pub struct RecoverArgs {
     /// Continue although this host has no copy of the region global. Its keys, streams and registry start empty
     #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
     pub empty_global: bool,
+    /// Continue although the copy of this host has differed from those of the other voters, and may have wrong data
+    #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
+    pub outvoted_copy: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,
@@ -87,7 +90,10 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
         Some(key) => key.sign(statement),
         None => statement,
     };
-    let result: RecoveryResult = client.post(PATH, &RecoveryBody { statement: statement.to_string() }).await?;
+    let mut options = RecoveryOptions::default();
+    options.statement = statement.to_string();
+    options.force = args.outvoted_copy;
+    let result: RecoveryResult = client.post(PATH, &options).await?;
     printer.result(&result, |result| format!("this node is the only voter of generation {} of the cluster\n", result.generation))?;
     let others = match key {
         Some(_) => {

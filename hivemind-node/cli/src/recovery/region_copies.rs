@@ -1,6 +1,6 @@
 //! The copies of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions in the plan of a recovery.
 
-use hivemind_api::model::{Region, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody};
+use hivemind_api::model::{Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody};
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::RegionName;
@@ -16,12 +16,15 @@ use crate::terminal::printer::Printer;
 const PATH: &str = "/api/v1/copies";
 
 pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer: &Printer) -> Result<(), CliError> {
-    let mut found: RegionCopies = client.get(PATH).await?;
-    found.copies.retain(|copy| name.is_none_or(|name| copy.region.as_deref() == Some(name.as_str())));
+    let mut found: RegionCopyReports = client.get(PATH).await?;
+    found.copies.retain(|report| name.is_none_or(|name| report.copy.region.as_deref() == Some(name.as_str())));
     printer.data(&found, |found| {
-        let row = |copy: &RegionCopy| {
-            let RegionCopy { id, region, host, set_aside, revision, time } = copy.clone();
-            let state = if set_aside { "set aside" } else { "in use" }.to_owned();
+        let row = |report: &RegionCopyReport| {
+            let RegionCopy { id, region, host, set_aside, revision, time } = report.copy.clone();
+            let mut state = if set_aside { "set aside" } else { "in use" }.to_owned();
+            if report.outvoted {
+                state += ", outvoted";
+            }
             vec![region.unwrap_or("?".into()), host, state, revision.map_or("-".into(), |revision| revision.to_string()), time, id]
         };
         table(&["REGION", "HOST", "STATE", "REVISION", "LAST ACTIVE", "ID"], found.copies.iter().map(row))
@@ -30,7 +33,7 @@ pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
         printer.note(&format!("no answer from {}, which may have further copies", found.silent_hosts.join(", ")));
     }
     let is_set_aside =
-        |is_global| found.copies.iter().any(|copy| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")));
+        |is_global| found.copies.iter().any(|RegionCopyReport { copy, .. }| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")));
     let uses = [
         is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
         is_set_aside(true).then_some("\n  hivemind backup --copy ID FILE          # saves a copy of global, to restore it"),

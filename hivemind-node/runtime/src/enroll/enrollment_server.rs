@@ -5,10 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::{GroupId, NodeName, PublicKey};
+use hivemind_core::machine::HostCopies;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::region::RegionName;
 use hivemind_net::FairSlotPool;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, certificate_key, verify_certificate_request};
@@ -24,7 +26,7 @@ use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_request,
+    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_request,
     send_message,
 };
 use super::tunnel::accept_tunnels;
@@ -145,12 +147,12 @@ impl EnrollmentServer {
                 Err(_) => EnrollmentResponse::RetryLater,
             },
             EnrollmentRequest::RegionCopies { known } => {
-                let Ok(mut own) = self.handle.query(|machine| machine.region_copies()).await else { return EnrollmentResponse::RetryLater };
-                own.copies.truncate(MAX_COPIES);
-                if peer_public_key(connection).is_none_or(|key| view.cluster_state.member_by_key(&key).is_none()) {
-                    own.copies.iter_mut().for_each(|copy| drop(copy.region.take_if(|name| !known.contains(name))));
-                }
-                EnrollmentResponse::RegionCopies(own)
+                self.own_copies(&known, &view, connection).await.map_or(EnrollmentResponse::RetryLater, EnrollmentResponse::RegionCopies)
+            }
+            EnrollmentRequest::DetailedCopies { known } => {
+                let Some(own) = self.own_copies(&known, &view, connection).await else { return EnrollmentResponse::RetryLater };
+                let details = own.copies.iter().map(CopyDetails::of).collect();
+                EnrollmentResponse::DetailedCopies(own, details)
             }
             EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
@@ -158,6 +160,18 @@ impl EnrollmentServer {
                 None => redirect_to_voters(&view),
             },
         }
+    }
+
+    /// A client that is not a member learns only the names in `known`. `None` if the node has stopped.
+    async fn own_copies(&self, known: &[RegionName], view: &View, connection: &Connection) -> Option<HostCopies> {
+        let mut own = self.handle.query(|machine| machine.region_copies()).await.ok()?;
+        own.copies.truncate(MAX_COPIES);
+        if peer_public_key(connection).is_none_or(|key| view.cluster_state.member_by_key(&key).is_none()) {
+            for copy in &mut own.copies {
+                copy.region.take_if(|name| !known.contains(name));
+            }
+        }
+        Some(own)
     }
 
     /// Returns the CA that this voter issues certificates with. Returns `None` if this node is not a voter, does not have the key of the

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::RegionCopy;
 use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
-use hivemind_core::machine::HostCopies;
+use hivemind_core::machine::{CopyInfo, HostCopies};
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
@@ -61,6 +61,8 @@ pub(super) enum EnrollmentRequest {
     },
     /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The client does not end the stream.
     Tunnel,
+    /// Like `RegionCopies`, with the details of each copy. It needs the feature `v0-1-3`.
+    DetailedCopies { known: Vec<RegionName> },
 }
 
 /// What a member knows about the cluster.
@@ -117,6 +119,24 @@ pub(super) enum EnrollmentResponse {
     RegionCopy(CopyAnswer),
     /// With at most [`MAX_COPIES`] copies.
     RegionCopies(HostCopies),
+    /// The details are in the order of the copies.
+    DetailedCopies(HostCopies, Vec<CopyDetails>),
+}
+
+/// The fields of a [`CopyInfo`] that its released encoding lacks.
+#[derive(Serialize, Deserialize)]
+pub(super) struct CopyDetails {
+    differs: bool,
+}
+
+impl CopyDetails {
+    pub(super) fn of(copy: &CopyInfo) -> Self {
+        CopyDetails { differs: copy.differs }
+    }
+
+    pub(super) fn add_to(self, copy: &mut CopyInfo) {
+        copy.differs = self.differs;
+    }
 }
 
 /// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.
@@ -165,6 +185,8 @@ mod tests {
             .with_added_variant("EnrollmentRequest::RegionCopies", "an older node closes the connection")
             .with_added_variant("EnrollmentRequest::Tunnel", "an older node closes the connection")
             .with_added_variant("EnrollmentResponse::RegionCopies", "it answers only that request")
+            .with_added_variant("EnrollmentRequest::DetailedCopies", "it needs the feature v0-1-3")
+            .with_added_variant("EnrollmentResponse::DetailedCopies", "it answers only that request")
             .assert_unchanged();
     }
 }

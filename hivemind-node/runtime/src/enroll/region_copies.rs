@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::HostCopies;
+use hivemind_core::wire::feature;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_pki::NodeIdentity;
@@ -42,12 +43,28 @@ pub async fn ask_for_copies(
         Err(roots) => EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?,
     };
     let known = state.regions().values().map(|region| region.name.clone()).collect();
-    let answers = ask_all(client, addresses, EnrollmentRequest::RegionCopies { known }).await.into_iter();
-    let copies = |(_, response)| if let EnrollmentResponse::RegionCopies(copies) = response { Some(copies) } else { None };
-    let mut hosts: Vec<HostCopies> = answers.filter_map(copies).collect();
+    let request = match state.has_feature(feature::V0_1_3) {
+        true => EnrollmentRequest::DetailedCopies { known },
+        false => EnrollmentRequest::RegionCopies { known },
+    };
+    let answers = ask_all(client, addresses, request).await;
+    let mut hosts: Vec<HostCopies> = answers.into_iter().filter_map(|(_, response)| copies_in(response)).collect();
     hosts.sort_by(|one, other| one.host.cmp(&other.host));
     hosts.dedup_by(|one, other| one.host == other.host);
     Ok(hosts)
+}
+
+fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
+    match response {
+        EnrollmentResponse::RegionCopies(host) => Some(host),
+        EnrollmentResponse::DetailedCopies(mut host, details) => {
+            for (copy, details) in host.copies.iter_mut().zip(details) {
+                details.add_to(copy);
+            }
+            Some(host)
+        }
+        _ => None,
+    }
 }
 
 /// Asks members of the first release for their copies of one Raft group. This node follows `generation`.

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Region, RegionCopies, RegionCopy, RegionRecoveryBody};
+use hivemind_api::model::{ApiErrorKind, Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionRecoveryBody};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::{GroupId, NodeName};
 use hivemind_core::internal::entry_panic;
@@ -35,7 +35,7 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .optional_json::<RegionRecoveryBody>()
     .handled_by(|request| Box::pin(recover_region(request))),
-    Operation::read::<RegionCopies>("/api/v1/copies", "listRegionCopies", "The copies of regions on all hosts")
+    Operation::read::<RegionCopyReports>("/api/v1/copies", "listRegionCopies", "The copies of regions on all hosts")
         .right(Right::Admin)
         .parameters(&[])
         .problems(&[ApiErrorKind::Unavailable])
@@ -52,8 +52,14 @@ async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
     let (hosts, silent) = all_copies(request, &view).await?;
     let mut copies: Vec<_> = hosts.iter().flat_map(|host| host.copies.iter().map(move |copy| (&host.host, copy))).collect();
     copies.sort_by_key(|(host, copy)| (copy.region.clone(), Reverse((copy.group, copy.revision, copy.end.time)), *host));
-    let copies = copies.into_iter().map(|(host, copy)| describe_copy(host, copy)).collect();
-    request.respond(&view, &RegionCopies { copies, silent_hosts: silent.iter().map(|member| member.name.to_string()).collect() })
+    let mut list = RegionCopyReports::default();
+    list.silent_hosts = silent.iter().map(|member| member.name.to_string()).collect();
+    for (host, copy) in copies {
+        let mut report = RegionCopyReport::from(describe_copy(host, copy));
+        report.outvoted = copy.differs;
+        list.copies.push(report);
+    }
+    request.respond(&view, &list)
 }
 
 async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiError> {
