@@ -63,7 +63,7 @@ pub mod internal {
     pub use crate::machine::interface::source::{Source, SourceState};
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
-    pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, Verdict};
+    pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict};
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
     pub use crate::raft::log_loss::{EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above};
     pub use crate::raft::replay::EntryFault;

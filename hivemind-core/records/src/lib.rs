@@ -54,7 +54,9 @@ pub mod internal {
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::model::effect_hash::EffectHash;
     pub use crate::region::ages::Ages;
-    pub use crate::region::checksums::{allow_bound_files, assume_intact_files, keys_with_wrong_values, request_file_check};
+    pub use crate::region::checksums::{
+        allow_bound_files, assume_intact_files, is_checking_files, keys_with_wrong_values, request_file_check,
+    };
     pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::state::effects_of;
     pub use crate::region::stopped_copy::{leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend};

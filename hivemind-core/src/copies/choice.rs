@@ -39,7 +39,17 @@ pub struct CopyInfo {
 impl CopyInfo {
     /// A copy that is set aside.
     pub(super) fn new(region: Option<RegionName>, group: GroupId, end: LogEnd) -> Self {
-        CopyInfo { region, group, end, revision: None, is_in_use: false, is_replica: false, has_leader: false, voters: BTreeSet::new(), differs: false }
+        CopyInfo {
+            region,
+            group,
+            end,
+            revision: None,
+            is_in_use: false,
+            is_replica: false,
+            has_leader: false,
+            voters: BTreeSet::new(),
+            differs: false,
+        }
     }
 
     /// The text with which operators select the copy on its host.

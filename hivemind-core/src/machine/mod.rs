@@ -185,6 +185,8 @@ pub struct Machine {
     surveys: Surveys,
     /// How often operators have asked this node to compare a copy.
     requested_verifications: u64,
+    /// For how many of these requests the driver has checked the logs.
+    finished_verifications: u64,
     /// See `lifecycle/legacy_groups.rs`.
     awaits_founders: bool,
 
@@ -264,7 +266,10 @@ impl Machine {
             MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
-            MachineInput::LogsChecked { damaged } => self.on_logs_checked(&damaged),
+            MachineInput::LogsChecked { damaged, requests } => {
+                self.finished_verifications = requests;
+                self.on_logs_checked(&damaged);
+            }
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
             MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),

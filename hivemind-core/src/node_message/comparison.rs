@@ -44,7 +44,7 @@ pub(crate) enum ComparisonMessage {
     },
     /// From a voter of the group or of the cluster: an operator wants a round now. Without a majority, the copy of `trusted` counts.
     Request {
-        trusted: Option<NodeId>,
+        trusted: Option<CopyChoice>,
     },
     /// From any member: the question of its survey with this number.
     StatusWanted {
@@ -54,6 +54,15 @@ pub(crate) enum ComparisonMessage {
         survey: u64,
         status: Box<ComparisonStatus>,
     },
+}
+
+/// The copy that an operator has chosen. The choice is void if a later round has found something else than the operator has seen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyChoice {
+    /// The voter that has the copy.
+    pub voter: NodeId,
+    /// The index of the last verdict that the operator has seen, or 0.
+    pub seen: u64,
 }
 
 /// The sum of the effects of consecutive entries.
@@ -110,6 +119,13 @@ pub struct Verdict {
     pub parts: String,
 }
 
+impl Verdict {
+    /// Whether both say the same about each voter. The parts that differ can grow with each write.
+    pub(crate) fn is_like(&self, other: &Verdict) -> bool {
+        self.finding == other.finding && self.agreeing == other.agreeing && self.differing == other.differing
+    }
+}
+
 /// What a node knows about the comparison of a group's copies.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComparisonStatus {
@@ -121,6 +137,8 @@ pub struct ComparisonStatus {
     pub percent: Option<u8>,
     /// The last verdict since the start of the node.
     pub last: Option<Arc<Verdict>>,
+    /// The index of the last of these verdicts that was not like the one before it.
+    pub changed_at: u64,
     /// The time of the last of these verdicts that found all copies equal.
     pub equal_at: Option<Timestamp>,
     /// On the leader: the voters on which commands had other effects, until a round has followed.
@@ -129,6 +147,10 @@ pub struct ComparisonStatus {
     pub has_diverged: bool,
     /// Whether the node has repeatedly failed to read all of its copy, although no repair is going on.
     pub is_unreadable: bool,
+    /// Whether the node is checking its files for damage. In a survey, that includes its logs.
+    pub is_checking: bool,
+    /// Whether the node knows of damage that it has not repaired yet. In a survey, that includes its logs.
+    pub is_damaged: bool,
     /// The text of a panic that has ended the comparisons on this node.
     #[serde(skip)]
     pub failure: Option<String>,

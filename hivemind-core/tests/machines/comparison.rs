@@ -6,7 +6,7 @@ use std::time::Duration;
 use hivemind_core::frame::{Header, STREAM_LIMIT};
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, NodeId, PublicKey, RequestId};
-use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, Verdict, comparison, surveyed_comparisons};
+use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, comparison, surveyed_comparisons};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject};
 use hivemind_core::rng::Rng;
@@ -63,7 +63,8 @@ fn next_verdict(net: &mut Network, group: GroupId) -> Verdict {
 }
 
 fn verify(net: &mut Network, group: GroupId, trusted: Option<&str>) -> Verdict {
-    net.handle("v2", MachineInput::CompareCopies { group, trusted: trusted.map(|name| net.node(name)) });
+    let trusted = trusted.map(|name| CopyChoice { voter: net.node(name), seen: verdict(net, group).index });
+    net.handle("v2", MachineInput::CompareCopies { group, trusted });
     next_verdict(net, group)
 }
 
@@ -157,6 +158,39 @@ fn without_a_majority_nothing_stops_until_an_operator_chooses() {
 
     assert_eq!(verify(&mut net, GLOBAL, Some("v3")).differing, nodes(&net, &["v1", "v2"]));
     assert_mended(&mut net, "changed");
+}
+
+#[test]
+fn a_choice_counts_only_for_the_difference_that_the_operator_has_seen() {
+    let mut net = cluster();
+    let choose = |net: &mut Network, name: &str, seen: u64| {
+        let trusted = Some(CopyChoice { voter: net.node(name), seen });
+        net.handle("v2", MachineInput::CompareCopies { group: GLOBAL, trusted });
+    };
+    let earlier = verdict(&net, GLOBAL).index;
+    falsify_value(&mut net, ["altered", "changed"]);
+    let seen = next_verdict(&mut net, GLOBAL).index;
+    choose(&mut net, "v2", earlier);
+    assert_eq!(next_verdict(&mut net, GLOBAL).finding, ComparisonFinding::Undecided);
+
+    // That round has found the same again, so it voids no choice. Of two operators, the first one decides.
+    choose(&mut net, "v3", seen);
+    assert_eq!(next_verdict(&mut net, GLOBAL).agreeing, nodes(&net, &["v3"]));
+    choose(&mut net, "v2", seen);
+    assert_mended(&mut net, "changed");
+}
+
+#[test]
+fn a_voter_is_checking_until_it_has_read_its_logs_after_the_request() {
+    let mut net = cluster();
+    verify(&mut net, GLOBAL, None);
+    let node = net.node("v3");
+    for (requests, damaged) in [(0, None), (1, Some(GLOBAL)), (1, None)] {
+        net.handle("v3", MachineInput::LogsChecked { damaged: damaged.into_iter().collect(), requests });
+        net.run(seconds(1));
+        let found = surveyed_comparisons(&net.survey("v2")[&GLOBAL])[&node].clone();
+        assert_eq!((found.is_checking, found.is_damaged), (requests == 0, damaged.is_some()));
+    }
 }
 
 #[test]

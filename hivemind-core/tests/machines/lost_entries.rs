@@ -196,11 +196,11 @@ fn a_voter_sets_its_copy_aside_if_the_others_have_forgotten_what_it_has_committe
 fn a_running_voter_replaces_a_damaged_log_with_a_snapshot() {
     let mut net = sole_voter();
     let groups = [GroupId::CONTROL, GLOBAL];
-    net.handle("v1", MachineInput::LogsChecked { damaged: groups.into() });
+    net.handle("v1", MachineInput::LogsChecked { damaged: groups.into(), requests: 0 });
     net.run(seconds(2));
     assert_eq!(groups.map(|group| log(&net, "v1", group).entries.len()), [0, 0]);
     assert!(storage_problem(&net, "v1").is_some());
-    net.handle("v1", MachineInput::LogsChecked { damaged: [].into() });
+    net.handle("v1", MachineInput::LogsChecked { damaged: [].into(), requests: 0 });
     net.run(seconds(2));
     assert_eq!(storage_problem(&net, "v1"), None);
 }

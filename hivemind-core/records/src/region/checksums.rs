@@ -18,6 +18,11 @@ pub fn request_file_check(region: &mut RegionState) {
     }
 }
 
+/// Whether a [requested](request_file_check) or regular check of files has not ended yet.
+pub fn is_checking_files(region: &RegionState) -> bool {
+    region.jobs.as_ref().is_some_and(|jobs| jobs.verifier.is_requested || jobs.verifier.is_running())
+}
+
 /// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller has just compared them with their names.
 pub fn assume_intact_files(region: &RegionState) {
     for part in region.data.streams.parts() {

@@ -11,6 +11,7 @@ use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
 use crate::message::GroupRequest;
+use crate::node_message::comparison::CopyChoice;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
 use crate::storage::RecoveredRaftLog;
@@ -105,6 +106,8 @@ pub enum MachineInput {
     LogsChecked {
         /// The groups with a damaged file.
         damaged: BTreeSet<GroupId>,
+        /// The number of requests by operators before the check began.
+        requests: u64,
     },
     /// The driver has got more of a source of the view. The machine waits only for the sources that the first inputs name.
     #[doc(hidden)]
@@ -247,8 +250,8 @@ pub enum MachineInput {
     CompareCopies {
         /// The Raft group.
         group: GroupId,
-        /// The voter whose copy replaces the others if they differ and no majority agrees.
-        trusted: Option<NodeId>,
+        /// The copy that replaces the others if they differ and no majority agrees.
+        trusted: Option<CopyChoice>,
     },
     /// Begins to ask the voters of all groups whether they could take part in a decision. Returns [`InputAnswer::SurveyStarted`].
     StartSurvey,

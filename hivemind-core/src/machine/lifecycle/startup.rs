@@ -179,6 +179,7 @@ impl Machine {
             confirmations: Default::default(),
             surveys: Default::default(),
             requested_verifications: 0,
+            finished_verifications: 0,
             runs: Default::default(),
             awaits_founders: false,
             views: Default::default(),

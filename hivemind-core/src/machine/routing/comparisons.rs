@@ -7,7 +7,7 @@ use crate::context::DropReason;
 use crate::events::EventLog;
 use crate::ids::{GroupId, NodeId};
 use crate::machine::Machine;
-use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus};
+use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice};
 use crate::regions::GLOBAL;
 use crate::wire::feature;
 use crate::wire::recovery::Recovery;
@@ -50,7 +50,7 @@ fn hosts_of(group: GroupId, state: &ClusterState) -> BTreeSet<NodeId> {
 
 impl Machine {
     /// See [`MachineInput::CompareCopies`](crate::machine::MachineInput::CompareCopies).
-    pub(crate) fn request_comparison(&mut self, group: GroupId, trusted: Option<NodeId>) {
+    pub(crate) fn request_comparison(&mut self, group: GroupId, trusted: Option<CopyChoice>) {
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         let Some(state) = state.filter(|state| state.has_feature(feature::V0_1_3)) else { return };
         for host in hosts_of(group, state) {
@@ -73,7 +73,9 @@ impl Machine {
         match message {
             // The machine answers, because the worker of a replica may be busy.
             ComparisonMessage::StatusWanted { survey } => {
-                if let Some(status) = comparison(self, group) {
+                if let Some(mut status) = comparison(self, group) {
+                    status.is_checking |= self.finished_verifications < self.requested_verifications;
+                    status.is_damaged |= self.problems.has_damaged_logs;
                     ComparisonMessage::Status { survey, status: Box::new(status) }.send(group, from, &mut context!(self));
                 }
             }

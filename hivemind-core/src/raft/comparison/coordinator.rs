@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::judgment::{Evidence, Judgment};
 use super::round::Round;
 use crate::ids::NodeId;
-use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, Verdict};
+use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, CopyChoice, Verdict};
 use crate::time::{Now, Time};
 
 /// The pause after a round is as long as the round, but at least this. Only an operator's request ends it early.
@@ -34,7 +34,7 @@ pub(super) struct Coordinator {
     /// An operator waits for a round.
     is_requested: bool,
     /// The operator's choice for that round.
-    trusted: Option<NodeId>,
+    trusted: Option<CopyChoice>,
     round: Option<Round>,
     last: Option<Judgment>,
     pause_until: Time,
@@ -43,9 +43,14 @@ pub(super) struct Coordinator {
 }
 
 impl Coordinator {
-    pub(super) fn on_request(&mut self, trusted: Option<NodeId>) {
+    pub(super) fn on_request(&mut self, trusted: Option<CopyChoice>) {
         self.is_requested = true;
         self.trusted = trusted.or(self.trusted);
+    }
+
+    /// The verdict with this index has found something new.
+    pub(super) fn drop_choice_before(&mut self, index: u64) {
+        self.trusted.take_if(|choice| choice.seen < index);
     }
 
     pub(super) fn on_drift(&mut self, voter: NodeId, through: u64, now: Time) {
@@ -84,10 +89,11 @@ impl Coordinator {
         self.round.is_none() && (self.is_requested || (self.is_wanted && now >= self.pause_until))
     }
 
-    /// The leader has appended a marker with this index.
-    pub(super) fn begin_round(&mut self, index: u64, voters: BTreeSet<NodeId>, now: Now) {
+    /// The leader has appended a marker with this index. See [`Evidence::unseen`].
+    pub(super) fn begin_round(&mut self, index: u64, voters: BTreeSet<NodeId>, unseen: BTreeSet<NodeId>, now: Now) {
         debug_assert!(index > self.judged_index(), "the indexes of rounds rise");
-        let evidence = Evidence { index, time: now.wall, voters, digests: BTreeMap::new(), trusted: self.trusted.take() };
+        let trusted = self.trusted.take().map(|choice| choice.voter);
+        let evidence = Evidence { index, time: now.wall, voters, digests: BTreeMap::new(), trusted, unseen };
         self.round = Some(Round::new(evidence, now.time));
         self.is_wanted = false;
         self.is_requested = false;

@@ -51,6 +51,8 @@ pub(super) struct Evidence {
     pub(super) digests: BTreeMap<NodeId, Arc<CopyDigest>>,
     /// The operator's choice. It counts only if there is no reference.
     pub(super) trusted: Option<NodeId>,
+    /// The voters that the last round has not compared. The operator has not chosen against their copies.
+    pub(super) unseen: BTreeSet<NodeId>,
 }
 
 pub(super) struct Judgment {
@@ -63,6 +65,7 @@ impl Evidence {
     pub(super) fn judge(&self) -> Judgment {
         let disputed = self.voters_with(|digest| !self.differences_from(digest).is_empty());
         let trusted = self.trusted.and_then(|node| self.digests.get(&node));
+        let trusted = trusted.filter(|digest| self.differences_from(digest).keys().all(|voter| !self.unseen.contains(voter)));
         let reference = self.digests.values().find(|digest| self.is_reference(digest)).or(trusted);
         let mut outvoted = reference.map(|reference| self.differences_from(reference)).unwrap_or_default();
 
@@ -138,13 +141,17 @@ mod tests {
     use super::ComparisonFinding::{Alone, Equal, Incomplete, Outvoted, Undecided};
     use super::*;
 
-    /// Each letter is the content of a voter's copy. A capital has another version, and `-` gives no digest. Returns the finding, and the
-    /// places of the voters that must replace their copies.
+    /// Each letter is the content of a voter's copy. A capital has another version, `-` gives no digest, and the last round has not seen
+    /// `u`. Returns the finding, and the places of the voters that must replace their copies.
     fn judge(copies: &str, trusted: Option<u64>) -> (ComparisonFinding, Vec<u64>) {
         let trusted = trusted.map(NodeId::from_u64);
-        let mut evidence = Evidence { index: 9, time: Timestamp(1), voters: BTreeSet::new(), digests: BTreeMap::new(), trusted };
+        let mut evidence =
+            Evidence { index: 9, time: Timestamp(1), voters: BTreeSet::new(), digests: BTreeMap::new(), trusted, unseen: BTreeSet::new() };
         for (node, letter) in (1..).map(NodeId::from_u64).zip(copies.bytes()) {
             evidence.voters.insert(node);
+            if letter == b'u' {
+                evidence.unseen.insert(node);
+            }
             if letter != b'-' {
                 let digest = CopyDigest { version: letter.is_ascii_uppercase().into(), rest: letter.into(), records: None };
                 evidence.digests.insert(node, Arc::new(digest));
@@ -179,5 +186,11 @@ mod tests {
         assert_eq!(judge("aba", Some(2)), (Outvoted, vec![2]));
         assert_eq!(judge("a-c", Some(2)), (Undecided, vec![]));
         assert_eq!(judge("aaa", Some(2)), (Equal, vec![]));
+    }
+
+    #[test]
+    fn a_choice_replaces_no_copy_that_the_operator_has_not_seen() {
+        assert_eq!(judge("abu", Some(2)), (Undecided, vec![]));
+        assert_eq!(judge("abu", Some(3)), (Outvoted, vec![1, 2]));
     }
 }

@@ -12,6 +12,7 @@
 //! - Only digests of the same entries and of the same version are compared.
 //! - The digest of the leader counts like any other.
 //! - A voter takes a verdict only about the copy that it still has.
+//! - The choice of an operator counts only while the verdicts are like the one that the operator has seen.
 //! - Nothing here is stored. After a start, a repair or a snapshot, a voter asks for a round until it has a verdict. That also makes up for
 //!   lost messages and lost leaders.
 //! - A panic ends the comparisons on this node, and the group continues.
@@ -27,7 +28,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::internal::{Difference, request_file_check};
+use hivemind_records::internal::{Difference, is_checking_files, request_file_check};
 
 use self::coordinator::{Coordinator, Outbox};
 use self::effect_log::{EffectLog, SpanCheck};
@@ -40,7 +41,7 @@ use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::NodeMessage;
-use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus, EffectSpan, Verdict};
+use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice, EffectSpan, Verdict};
 use crate::time::{Time, Timestamp};
 
 /// How often a voter sends the leader its new effects, and its wish for a verdict. Without these, it sends nothing.
@@ -57,6 +58,8 @@ pub(super) struct Comparison<S: StateMachine> {
     next_report: Time,
     /// The last verdict, and when it arrived.
     last: Option<(Arc<Verdict>, Time)>,
+    /// See [`ComparisonStatus::changed_at`].
+    changed_at: u64,
     equal_at: Option<Timestamp>,
     /// The text of a panic.
     failure: Option<String>,
@@ -72,6 +75,7 @@ impl<S: StateMachine> Comparison<S> {
             led_term: None,
             next_report: now + REPORT_INTERVAL,
             last: None,
+            changed_at: 0,
             equal_at: None,
             failure: None,
         }
@@ -91,6 +95,10 @@ impl<S: StateMachine> Comparison<S> {
     fn remember(&mut self, verdict: Arc<Verdict>, now: Time) {
         if verdict.finding == ComparisonFinding::Equal {
             self.equal_at = Some(verdict.time);
+        }
+        if self.last.as_ref().is_none_or(|(last, _)| !last.is_like(&verdict)) {
+            self.changed_at = verdict.index;
+            self.coordinator.drop_choice_before(verdict.index);
         }
         self.last = Some((verdict, now));
     }
@@ -164,15 +172,20 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.is_voter_or_learner() || (self.effects().is_none() && failure.is_none()) {
             return None;
         }
+        let is_damaged = self.is_copy_impaired();
         Some(ComparisonStatus {
             applied: self.applied_index(),
             is_pending: coordinator.is_pending(),
             percent: coordinator.percent(),
             last: last.as_ref().map(|(verdict, _)| Arc::clone(verdict)),
+            changed_at: self.comparison.changed_at,
             equal_at: *equal_at,
             drifting: coordinator.drifting(),
             has_diverged: self.has_diverged(),
             is_unreadable: participant.is_unreadable(),
+            // A stalled copy may never finish its check.
+            is_checking: !is_damaged && self.state.as_ref().and_then(S::region).is_some_and(is_checking_files),
+            is_damaged,
             failure: failure.clone(),
         })
     }
@@ -226,7 +239,8 @@ impl<S: StateMachine> RaftGroup<S> {
             && let Some(index) = self.raft.propose_marker()
         {
             let voters = self.voters();
-            self.comparison.coordinator.begin_round(index, voters, ctx.now);
+            let unseen = self.comparison.last.as_ref().map(|(last, _)| &(&voters - &last.agreeing) - &last.differing);
+            self.comparison.coordinator.begin_round(index, voters, unseen.unwrap_or_default(), ctx.now);
         }
         if let Some(verdict) = self.comparison.coordinator.tick(ctx.now.time, out) {
             self.comparison.remember(verdict, ctx.now.time);
@@ -312,9 +326,10 @@ impl<S: StateMachine> RaftGroup<S> {
         self.comparison.remember(verdict, now);
     }
 
-    fn take_request(&mut self, trusted: Option<NodeId>) {
+    fn take_request(&mut self, trusted: Option<CopyChoice>) {
+        let trusted = trusted.filter(|choice| choice.seen >= self.comparison.changed_at);
         // The majority that has outvoted this copy may be gone. If it is not, it outvotes the copy again.
-        if trusted == Some(self.node) {
+        if trusted.is_some_and(|choice| choice.voter == self.node) {
             self.trust_again();
         }
         if let Some(region) = self.region_mut() {

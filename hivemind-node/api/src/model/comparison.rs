@@ -13,6 +13,9 @@ pub struct CompareBody {
     /// The name of a voter of that region. If the copies differ and no majority agrees, its copy replaces the others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<String>,
+    /// The `index` of the comparison on which that choice rests. It is refused if a later one has found something else. Default: the last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seen: Option<u64>,
 }
 
 /// What the voters of the control plane or of a region know about the comparison of their copies.
@@ -35,6 +38,10 @@ pub struct CopyComparison {
     /// The last comparison that has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<ComparisonReport>,
+    /// The voters that are checking their files and logs for damage.
+    pub checking: Vec<String>,
+    /// The other voters that answer, and know of no damage.
+    pub intact: Vec<String>,
 }
 
 /// What one comparison has found. Each voter is in one of the three lists of names.

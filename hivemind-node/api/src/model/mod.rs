@@ -90,7 +90,9 @@ pub use records::{
     KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, RetriedRecords, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult};
-pub use region_copies::{PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
+pub use region_copies::{
+    PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan,
+};
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{

@@ -53,39 +53,75 @@ pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Prin
     body.region = (!args.control_plane).then(|| args.name.to_string());
     body.trust = args.trust.as_ref().map(ToString::to_string);
     if let Some(host) = &body.trust {
-        confirm_at_terminal(
-            args.yes,
-            &format!("the voters whose copies differ from that of {host} set them aside, and take its records"),
-            printer,
-        )?;
+        let last = current(client, &body).await?.last;
+        body.seen = Some(last.as_ref().map_or(0, |last| last.index));
+        let found = last.map(|last| describe_finding(body.region.as_deref(), &last)).unwrap_or_default();
+        let effect = format!("{found}the voters whose copies differ from that of {host} set them aside, and take its records");
+        confirm_at_terminal(args.yes, &effect, printer)?;
     }
 
     let before: CopyComparison = client.post(COMPARE_PATH, &body).await?;
-    let report = match wait_for_report(client, &body, before.applied).await {
+    let mut report = match wait_for_report(client, &body, &before).await {
         Err(error) if body.trust.is_some() => return Err(error.after("the copy may have been chosen: see `hivemind problems`")),
         result => result?,
     };
+    // Any other result is a failure whatever the checks find.
+    if matches!(report.result, ComparisonResult::Equal | ComparisonResult::Alone) {
+        keep_intact(&mut report, &wait_for_checks(client, &body).await?);
+    }
     printer.data(&report, |report| describe_report(body.region.as_deref(), report))?;
     outcome(&report, body.trust.as_ref())
 }
 
-/// Waits for a comparison at an entry after `applied`.
-async fn wait_for_report(client: &ApiClient, body: &CompareBody, applied: u64) -> Result<ComparisonReport, CliError> {
+async fn current(client: &ApiClient, body: &CompareBody) -> Result<CopyComparison, CliError> {
     let path = body.region.as_ref().map_or_else(|| "/api/v1/voters".to_owned(), |name| format!("/api/v1/regions/{name}"));
+    let found: Comparisons = client.get(&path).await?;
+    Ok(found.comparisons.into_iter().find(|comparison| comparison.region == body.region).unwrap_or_default())
+}
+
+/// Waits until no voter checks its files and logs. Returns the voters without damage.
+async fn wait_for_checks(client: &ApiClient, body: &CompareBody) -> Result<Vec<String>, CliError> {
+    let (hosts, shown) = watch::channel(String::new());
+    let _line = ProgressLine::changing(move || format!("checking files and logs (Ctrl-C is safe): {}", *shown.borrow()));
+    loop {
+        let comparison = current(client, body).await?;
+        if comparison.checking.is_empty() {
+            return Ok(comparison.intact);
+        }
+        hosts.send_replace(comparison.checking.join(", "));
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Withdraws the confirmation of the voters that have found damage, or have failed during their checks.
+fn keep_intact(report: &mut ComparisonReport, intact: &[String]) {
+    report.unchecked.extend(report.agreeing.extract_if(.., |host| !intact.contains(host)));
+    if !report.unchecked.is_empty() {
+        report.result = ComparisonResult::Incomplete;
+    }
+}
+
+/// Whether the choice would have decided a comparison. That one has then begun before the choice arrived, or under a new leader.
+fn has_missed_choice(report: &ComparisonReport, body: &CompareBody, before: &CopyComparison) -> bool {
+    report.result == ComparisonResult::Undecided
+        && body.trust.as_ref().is_some_and(|host| report.differing.contains(host))
+        && before.last.as_ref().is_some_and(|seen| seen.differing == report.differing)
+}
+
+/// Waits for a comparison that has begun after the request.
+async fn wait_for_report(client: &ApiClient, body: &CompareBody, before: &CopyComparison) -> Result<ComparisonReport, CliError> {
     let (percent, shown) = watch::channel(0);
     let _line = ProgressLine::changing(move || format!("comparing the copies (Ctrl-C is safe): {} %", *shown.borrow()));
     let mut pending_at = Instant::now();
     let mut running_at = Instant::now();
     while running_at.elapsed() < PATIENCE {
         sleep(POLL_INTERVAL).await;
-        let found: Comparisons = client.get(&path).await?;
-        let comparison = found.comparisons.into_iter().find(|comparison| comparison.region == body.region).unwrap_or_default();
-        if let Some(report) = comparison.last.filter(|report| report.index > applied) {
-            // An automatic comparison may have begun just before the choice arrived.
-            let awaits_choice = body.trust.is_some() && report.result == ComparisonResult::Undecided && comparison.pending;
-            if !awaits_choice {
-                return Ok(report);
-            }
+        let comparison = current(client, body).await?;
+        if let Some(report) = comparison.last
+            && report.index > before.applied
+            && !has_missed_choice(&report, body, before)
+        {
+            return Ok(report);
         }
         if let Some(done) = comparison.percent {
             percent.send_replace(done);
@@ -113,7 +149,7 @@ fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), Cl
 }
 
 /// `region` is `None` for the control plane.
-fn describe_report(region: Option<&str>, report: &ComparisonReport) -> String {
+fn describe_finding(region: Option<&str>, report: &ComparisonReport) -> String {
     let group = region.map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
     let agreeing = report.agreeing.join(", ");
     let differing = report.differing.join(", ");
@@ -128,8 +164,14 @@ fn describe_report(region: Option<&str>, report: &ComparisonReport) -> String {
         text += &format!("different: {}\n", report.parts);
     }
     if !report.unchecked.is_empty() {
-        text += &format!("not compared: {}\n", report.unchecked.join(", "));
+        text += &format!("not confirmed: {}\n", report.unchecked.join(", "));
     }
+    text
+}
+
+/// The finding, and what follows from it.
+fn describe_report(region: Option<&str>, report: &ComparisonReport) -> String {
+    let text = describe_finding(region, report);
     match region {
         _ if report.differing.is_empty() => text,
         Some(_) if report.result == ComparisonResult::Outvoted => text + "each differing copy is set aside and replaced automatically\n",
@@ -156,6 +198,34 @@ pub(crate) fn describe_comparison(comparison: &CopyComparison) -> String {
 mod tests {
     use super::ComparisonResult::{Alone, Equal, Incomplete, Outvoted, Undecided};
     use super::*;
+
+    fn report_of(result: ComparisonResult, agreeing: &str, differing: &str) -> ComparisonReport {
+        let mut report = ComparisonReport::default();
+        report.result = result;
+        report.agreeing = agreeing.split_whitespace().map(str::to_owned).collect();
+        report.differing = differing.split_whitespace().map(str::to_owned).collect();
+        report
+    }
+
+    #[test]
+    fn equal_copies_are_not_confirmed_if_a_check_finds_damage() {
+        let mut report = report_of(Equal, "eu1 eu2", "");
+        keep_intact(&mut report, &["eu1".to_owned(), "eu2".to_owned()]);
+        assert_eq!(report.result, Equal);
+        keep_intact(&mut report, &["eu1".to_owned()]);
+        assert_eq!((report.result, report.unchecked), (Incomplete, vec!["eu2".to_owned()]));
+    }
+
+    #[test]
+    fn a_choice_is_repeated_only_while_the_same_copies_differ() {
+        let mut body = CompareBody::default();
+        body.trust = Some("eu1".to_owned());
+        let mut before = CopyComparison::default();
+        before.last = Some(report_of(Undecided, "", "eu1 eu2"));
+        assert!(has_missed_choice(&report_of(Undecided, "", "eu1 eu2"), &body, &before));
+        assert!(!has_missed_choice(&report_of(Undecided, "", "eu1 eu2 eu3"), &body, &before));
+        assert!(!has_missed_choice(&report_of(Outvoted, "eu1", "eu2"), &body, &before));
+    }
 
     #[test]
     fn only_equal_copies_or_an_obeyed_choice_are_a_success() {

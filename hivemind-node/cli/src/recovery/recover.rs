@@ -4,9 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use hivemind_api::model::{
-    MemberRef, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult, WholeRecoveryPlan,
-};
+use hivemind_api::model::{MemberRef, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult, WholeRecoveryPlan};
 use hivemind_core::regions::GLOBAL;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement};
 use serde::Serialize;

@@ -32,8 +32,9 @@ pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
     if !found.silent_hosts.is_empty() {
         printer.note(&format!("no answer from {}, which may have further copies", found.silent_hosts.join(", ")));
     }
-    let is_set_aside =
-        |is_global| found.copies.iter().any(|RegionCopyReport { copy, .. }| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")));
+    let is_set_aside = |is_global| {
+        found.copies.iter().any(|RegionCopyReport { copy, .. }| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")))
+    };
     let uses = [
         is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
         is_set_aside(true).then_some("\n  hivemind backup --copy ID FILE          # saves a copy of global, to restore it"),

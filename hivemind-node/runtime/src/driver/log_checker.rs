@@ -52,7 +52,7 @@ impl LogChecker {
         } else {
             self.due = Instant::now() + self.delays.get_or_insert(DELAYS_AFTER_DAMAGE).next_delay();
         }
-        MachineInput::LogsChecked { damaged }
+        MachineInput::LogsChecked { damaged, requests: self.requests }
     }
 }
 

@@ -26,8 +26,8 @@ use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_request,
-    send_message,
+    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding,
+    receive_request, send_message,
 };
 use super::tunnel::accept_tunnels;
 use crate::ca_key_store::CaKeyStore;

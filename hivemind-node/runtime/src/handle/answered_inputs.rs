@@ -1,6 +1,7 @@
 //! The inputs that the state machine answers at once. Each method fails with [`ReadError::Stopped`] if the node has stopped.
 
 use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::internal::CopyChoice;
 use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput, RegionRecoveryError, SurveyId, SurveyResult};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
@@ -43,7 +44,8 @@ impl NodeHandle {
     }
 
     /// See [`MachineInput::CompareCopies`]. A survey has the answer.
-    pub async fn request_comparison(&self, group: GroupId, trusted: Option<NodeId>) -> Result<(), ReadError> {
+    #[doc(hidden)]
+    pub async fn request_comparison(&self, group: GroupId, trusted: Option<CopyChoice>) -> Result<(), ReadError> {
         let input = Box::new(MachineInput::CompareCopies { group, trusted });
         self.requests.send(Request::Input(input)).await.map_err(|_| ReadError::Stopped)
     }

@@ -3,8 +3,8 @@
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, CompareBody, ComparisonResult, CopyComparison};
 use hivemind_core::groups::GroupHealth;
-use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::internal::surveyed_comparisons;
+use hivemind_core::ids::GroupId;
+use hivemind_core::internal::{CopyChoice, surveyed_comparisons};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
@@ -52,8 +52,10 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     if !view.cluster_state.is_voter(view.node) && !health.hosts().contains(&view.node) {
         return Err(refusal_error(request, &Refusal::NotAVoter));
     }
-    let trusted = body.trust.as_deref().map(|name| find_member(view, name)).transpose()?;
-    if let Some(obstacle) = trusted.and_then(|node| obstacle_to_choice(node, health, &comparison)) {
+    let last = comparison.last.as_ref().map_or(0, |last| last.index);
+    let seen = body.seen.map_or(last, |seen| seen.min(last));
+    let trusted = body.trust.as_deref().map(|name| find_member(view, name)).transpose()?.map(|voter| CopyChoice { voter, seen });
+    if let Some(obstacle) = trusted.and_then(|choice| obstacle_to_choice(choice, health, &comparison)) {
         return Err(ApiError::new(ApiErrorKind::Conflict, obstacle));
     }
 
@@ -71,14 +73,17 @@ fn find_group(request: &RequestContext, view: &View, region: Option<&str>) -> Re
     Ok(if name.is_global() { GLOBAL } else { find(request, view, &name)?.0 })
 }
 
-/// Why an operator cannot choose the copy of this member.
-fn obstacle_to_choice(node: NodeId, health: &GroupHealth, comparison: &CopyComparison) -> Option<String> {
+/// Why an operator cannot choose this copy.
+fn obstacle_to_choice(choice: CopyChoice, health: &GroupHealth, comparison: &CopyComparison) -> Option<String> {
     let Some(region) = &comparison.region else {
         return Some("only the copy of a region can be chosen; for the control plane, see docs/reference/recovery.md".to_owned());
     };
     let answers = surveyed_comparisons(health);
-    if !answers.contains_key(&node) {
+    if !answers.contains_key(&choice.voter) {
         return Some(format!("that host does not answer as a voter of the region {region}; see `hivemind region show {region}`"));
+    }
+    if answers.values().any(|status| status.changed_at > choice.seen) {
+        return Some(format!("a later comparison has found something else; see `hivemind region show {region}`, and choose again"));
     }
     let is_undecided = comparison.last.as_ref().is_some_and(|last| last.result == ComparisonResult::Undecided);
     // The voters that have outvoted a copy can fail before it is replaced.

@@ -187,11 +187,22 @@ impl Survey {
         comparison.equal_at_ms = answers.values().filter_map(|status| status.equal_at).max().map(|time| time.0);
         let last = answers.values().filter_map(|status| status.last.as_ref()).max_by_key(|verdict| verdict.index);
         comparison.last = last.map(|verdict| self.report_of(verdict));
+        for (node, status) in answers {
+            if status.is_checking {
+                comparison.checking.push(self.name_of(*node));
+            } else if !status.is_damaged {
+                comparison.intact.push(self.name_of(*node));
+            }
+        }
         Some(comparison)
     }
 
+    fn name_of(&self, node: NodeId) -> String {
+        member_ref(&self.view, node).name.unwrap_or_else(|| node.to_string())
+    }
+
     fn report_of(&self, verdict: &Verdict) -> ComparisonReport {
-        let name_of = |node: &NodeId| member_ref(&self.view, *node).name.unwrap_or_else(|| node.to_string());
+        let name_of = |node: &NodeId| self.name_of(*node);
         let mut report = ComparisonReport::default();
         report.result = match verdict.finding {
             ComparisonFinding::Equal => ComparisonResult::Equal,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, comparison};
+use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, CopyChoice, comparison};
 use hivemind_core::machine::MachineInput;
 
 use crate::checkers::{CheckContext, DifferenceReport, EqualCopiesChecker, Invariant, Violation};
@@ -36,7 +36,9 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn compare_copies(&mut self, slot: Slot, group: GroupId, trusted: Option<Slot>) -> Result<(), Violation> {
-        let trusted = trusted.and_then(|trusted| self.nodes[trusted.index()].id());
+        let verdicts = self.nodes.iter().filter_map(|node| comparison(&node.process.as_ref()?.machine, group)?.last);
+        let seen = verdicts.map(|verdict| verdict.index).max().unwrap_or_default();
+        let trusted = trusted.and_then(|trusted| self.nodes[trusted.index()].id()).map(|voter| CopyChoice { voter, seen });
         self.handle_input(slot, MachineInput::CompareCopies { group, trusted }, None)
     }
 
