@@ -4,6 +4,7 @@
 pub mod blocking_http;
 pub mod cluster;
 pub mod command_output;
+pub mod content;
 pub mod dns;
 pub mod host;
 pub mod http;
