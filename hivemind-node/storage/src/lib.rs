@@ -26,6 +26,7 @@ mod log_salvage;
 mod log_scan;
 mod newer_data;
 mod own_config_file;
+mod parity;
 mod raft_folders;
 mod raft_log;
 mod raft_recovery;

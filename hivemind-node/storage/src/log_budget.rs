@@ -5,6 +5,7 @@ use std::io;
 use hivemind_core::storage::RaftWrite;
 
 use super::disk_budget::{DiskBudget, DiskUse};
+use super::parity::Parity;
 
 /// The logs may write this many bytes below their floor, so that a full region can still elect a leader and delete records.
 const OVERDRAFT_BYTES: u64 = 64 << 10;
@@ -31,7 +32,7 @@ impl LogBudget {
     pub(super) fn check(&mut self, write: &RaftWrite) -> io::Result<()> {
         let content: usize = match write {
             RaftWrite::Append { entries, .. } if !entries.is_empty() => entries.iter().map(|entry| entry.bytes.len()).sum(),
-            RaftWrite::Snapshot(snapshot) => snapshot.bytes.len(),
+            RaftWrite::Snapshot(snapshot) => snapshot.bytes.len() + Parity::size_for(snapshot.bytes.len()),
             RaftWrite::Append { .. } | RaftWrite::Compact { .. } | RaftWrite::Clear { .. } => return Ok(()),
         };
         let bytes = content as u64 + RECORD_OVERHEAD;

@@ -13,6 +13,7 @@ use rustix::fs::{Advice, fadvise};
 
 use super::log_files::{Extent, LogFile};
 use super::log_receipt::OpenReceipt;
+use super::parity::Parity;
 use super::raft_folders::RaftFolders;
 use super::record_files::lock;
 use super::snapshot_files::{self, SnapshotFiles};
@@ -59,7 +60,13 @@ impl LogCheck {
             let Some(id) = receipt.groups[&group].snapshot_id else { return false };
             let path = SnapshotFiles::new(self.folders.snapshots(group)).path(id);
             let is_needed = || latest().groups.get(&group).is_some_and(|summary| summary.snapshot_id == Some(id));
-            !set_aside.contains(&group) && is_damaged(&path, |opened| snapshot_files::is_intact(opened, owner, id), is_needed)
+            if set_aside.contains(&group) {
+                return false;
+            }
+            // A snapshot of version 0.1.2 has no parity if the start had no room for one.
+            let parity = snapshot_files::parity_path(&path);
+            is_damaged(&path, |opened| snapshot_files::is_intact(opened, owner, id), is_needed)
+                || is_damaged(&parity, has_parity, || is_needed() && parity.exists())
         };
         receipt.groups.keys().copied().filter(|group| is_log_damaged || has_damaged_snapshot(*group)).collect()
     }
@@ -69,6 +76,12 @@ fn has_extent(opened: File, file: LogFile, extent: Extent) -> io::Result<bool> {
     let mut content = Vec::with_capacity(extent.end);
     opened.take(extent.end as u64).read_to_end(&mut content)?;
     Ok(extent.is_in(file, &content))
+}
+
+fn has_parity(mut opened: File) -> io::Result<bool> {
+    let mut content = Vec::new();
+    opened.read_to_end(&mut content)?;
+    Ok(Parity::decode(&content).is_some())
 }
 
 /// A file that cannot be read counts as damaged, because writing it again does no harm.

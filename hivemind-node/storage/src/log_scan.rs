@@ -12,11 +12,9 @@ use raft::eraftpb::HardState;
 use super::log_files::{FILE_HEADER, Item, LogFile, Queue, complete_record_length, decode_items};
 use super::log_receipt::Receipt;
 use super::log_repair::{is_torn, newest_marked, written_length};
+use super::parity::BLOCK;
 use super::raft_log::{HARD_STATE_KEY, group_of};
 use super::stored_entry::LogTag;
-
-/// The unit in which a disk loses or misplaces data, in bytes.
-const BLOCK: usize = 4096;
 
 /// A record or a hole.
 pub(super) struct Piece<'a> {

@@ -72,7 +72,7 @@ pub(super) fn recover<F: FileSystem + 'static>(
 fn newest_readable<F: FileSystem + 'static>(log: &RaftLog<F>, found: &[SnapshotFile]) -> (Option<RaftSnapshot>, Option<LogError>) {
     let mut unreadable = None;
     for file in found {
-        match snapshot_files::read(file, log.owner()) {
+        match snapshot_files::read_and_repair(file, log.owner()) {
             Ok(Some(snapshot)) => return (Some(snapshot), unreadable),
             // Left behind by a crash, from an earlier membership.
             Ok(None) => {}

@@ -1,6 +1,9 @@
 //! Snapshot files of the Raft state machine, named `INDEX-TERM.snapshot`.
+//!
+//! A snapshot may be the only copy of a state, so a second file has its [parity](super::parity). The snapshot is valid without that file.
 
 use std::io::Read as _;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -15,8 +18,11 @@ use serde::{Deserialize, Serialize};
 use super::checksummed_file::{self, FileFormatError, FileKind};
 use super::data_folder;
 use super::error::{LogError, OpenError, WriteError};
+use super::parity::Parity;
 
 const SUFFIX: &str = ".snapshot";
+/// Version 0.1.2 deletes files that end like this when it starts. It would keep any other name, and with it values that it has purged.
+const PARITY_EXTENSION: &str = "parity.tmp";
 
 /// The member that a log belongs to. Stored in the log to detect a log of another member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +44,14 @@ struct SnapshotHeader {
     id: SnapshotId,
 }
 
+/// What a valid snapshot file has.
+struct FileContent {
+    /// All its bytes. The snapshot shares their memory.
+    file: Bytes,
+    owner: LogOwner,
+    snapshot: RaftSnapshot,
+}
+
 #[derive(Debug)]
 pub(super) struct SnapshotFile {
     pub(super) path: PathBuf,
@@ -54,7 +68,7 @@ impl SnapshotFiles {
     /// Opens the folder and removes unfinished files. A missing folder is created with the first snapshot.
     pub(super) fn open(dir: PathBuf) -> Result<Self, OpenError> {
         for path in list_folder(&dir).map_err(|error| OpenError::io(&dir, error))? {
-            if path.to_string_lossy().ends_with(atomic_file::TEMPORARY_SUFFIX) {
+            if path.to_string_lossy().ends_with(atomic_file::TEMPORARY_SUFFIX) && !is_parity(&path) {
                 atomic_file::remove(&path).map_err(|error| OpenError::io(&path, error))?;
             }
         }
@@ -83,7 +97,10 @@ impl SnapshotFiles {
         let path = self.path(id);
         let header = codec::encode(&SnapshotHeader { owner, id });
         let head = checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]);
+        let parity = Parity::of(&[&head[..], &header[..]].concat(), &snapshot.bytes);
+        // The parity goes first, so that it never restores a former snapshot with the same name.
         self.create_folder()
+            .and_then(|()| atomic_file::replace(&parity_path(&path), &parity.encode()))
             .and_then(|()| atomic_file::replace_with_parts(&path, &[&head, &header, &snapshot.bytes]))
             .map_err(|error| WriteError::io(&path, error))
     }
@@ -101,20 +118,30 @@ impl SnapshotFiles {
         let failed = |error| WriteError::io(&self.dir, error);
         let found = self.list().map_err(failed)?;
         if found.is_empty() {
-            return Ok(());
+            return self.prune(0);
         }
         // The last rename may have replaced a snapshot with the same name, and may not be durable yet.
         atomic_file::sync_folder(&self.dir).map_err(failed)?;
         self.prune(found.iter().filter(|file| file.id.index.saturating_add(1) >= first_index).count())
     }
 
+    /// Removes all but the newest snapshots, and each parity without a snapshot.
     pub(super) fn prune(&self, keep: usize) -> Result<(), WriteError> {
         let failed = |error| WriteError::io(&self.dir, error);
-        self.list().map_err(failed)?.iter().skip(keep).try_for_each(|file| atomic_file::remove(&file.path)).map_err(failed)
+        let found = self.list().map_err(failed)?;
+        let (kept, older) = found.split_at(keep.min(found.len()));
+        let mut removed = list_folder(&self.dir).map_err(failed)?;
+        removed.retain(|path| is_parity(path) && kept.iter().all(|file| parity_path(&file.path) != *path));
+        removed.extend(older.iter().map(|file| file.path.clone()));
+        if removed.is_empty() {
+            return Ok(());
+        }
+        removed.iter().try_for_each(fs::remove_file).map_err(failed)?;
+        atomic_file::sync_folder(&self.dir).map_err(failed)
     }
 }
 
-/// Reads the snapshot from a file. Returns `None` if it belongs to another member or cluster.
+/// Reads the snapshot from a file, if necessary with its parity. Returns `None` if it belongs to another member or cluster.
 ///
 /// # Errors
 /// [`LogError`]. A file of a newer version is not damaged.
@@ -125,6 +152,55 @@ pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftS
 
 /// Like [`read`], for the snapshot of any member.
 pub(super) fn read_with_owner(found: &SnapshotFile) -> Result<(LogOwner, RaftSnapshot), LogError> {
+    let content = read_as_it_is(found).or_else(|error| read_with_parity(found).ok_or(error))?;
+    Ok((content.owner, content.snapshot))
+}
+
+/// Like [`read`], but also replaces a damaged file, and a parity that is missing or wrong.
+pub(super) fn read_and_repair(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, LogError> {
+    let content = match read_as_it_is(found) {
+        Ok(content) => content,
+        Err(damage) => {
+            let Some(content) = read_with_parity(found) else { return Err(damage) };
+            tracing::warn!(%damage, "restored a damaged snapshot from its parity; nothing is lost, but check the disk");
+            replace_if_possible(&found.path, &content.file);
+            content
+        }
+    };
+    let parity = Parity::of(&[], &content.file);
+    if read_parity(found).as_ref() != Some(&parity) {
+        replace_if_possible(&parity_path(&found.path), &parity.encode());
+    }
+    Ok((content.owner == owner).then_some(content.snapshot))
+}
+
+/// The state is in memory, so a full disk must not stop the start. Damage that stays is found by [`super::log_check`].
+fn replace_if_possible(path: &Path, content: &[u8]) {
+    if path.parent().is_some_and(|dir| data_folder::has_room(dir, content.len() as u64).unwrap_or(false)) {
+        let _next_snapshot_replaces_it = atomic_file::replace(path, content);
+    }
+}
+
+pub(super) fn parity_path(snapshot: &Path) -> PathBuf {
+    snapshot.with_extension(PARITY_EXTENSION)
+}
+
+fn is_parity(path: &Path) -> bool {
+    path.to_string_lossy().ends_with(PARITY_EXTENSION)
+}
+
+fn read_parity(found: &SnapshotFile) -> Option<Parity> {
+    Parity::decode(&fs::read(parity_path(&found.path)).ok()?)
+}
+
+/// The SHA-256 in the restored file proves the result.
+fn read_with_parity(found: &SnapshotFile) -> Option<FileContent> {
+    let file = fs::File::open(&found.path).ok()?;
+    let restored = read_parity(found)?.restore(|block, offset| file.read_exact_at(block, offset))?;
+    decode(&restored.into(), found).ok()
+}
+
+fn read_as_it_is(found: &SnapshotFile) -> Result<FileContent, LogError> {
     let failed = |source| LogError::Io { path: found.path.clone(), source };
     decode(&fs::read(&found.path).map_err(failed)?.into(), found).map_err(|error| match error {
         FileFormatError::Version(_) => failed(io::Error::other(error)),
@@ -141,14 +217,15 @@ pub(super) fn is_intact(mut file: fs::File, owner: LogOwner, id: SnapshotId) -> 
     Ok(has_header && checksummed_file::has_right_checksum(beginning.as_slice().chain(file))?)
 }
 
-fn decode(file: &Bytes, found: &SnapshotFile) -> Result<(LogOwner, RaftSnapshot), FileFormatError> {
+fn decode(file: &Bytes, found: &SnapshotFile) -> Result<FileContent, FileFormatError> {
     let body = checksummed_file::decode_file(FileKind::Snapshot, file)?;
     let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
     if header.id != found.id {
         return Err(FileFormatError::Content);
     }
     let bytes = file.slice_ref(&body[header_length..]);
-    Ok((header.owner, RaftSnapshot { index: header.id.index, term: header.id.term, bytes }))
+    let snapshot = RaftSnapshot { index: header.id.index, term: header.id.term, bytes };
+    Ok(FileContent { file: file.clone(), owner: header.owner, snapshot })
 }
 
 /// The state in the body of a snapshot file, or in its beginning.

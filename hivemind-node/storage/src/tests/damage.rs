@@ -5,10 +5,13 @@ use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::internal::LogLoss;
-use hivemind_core::storage::{RaftWrite, Write};
+use hivemind_core::storage::{RaftSnapshot, RaftWrite, Write};
 
 use super::{append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot, store};
-use crate::{OpenError, WriteError, damaged_files_problem};
+use crate::parity::BLOCK;
+use crate::scramble::scramble;
+use crate::snapshot_files::parity_path;
+use crate::{OpenError, StoppedFolder, WriteError, damaged_files_problem};
 
 fn snapshot_file(dir: &Path, index: u64) -> PathBuf {
     dir.join(format!("snapshots/{index:020}-{:020}.snapshot", 1))
@@ -18,6 +21,11 @@ fn flip(file: &Path, offset: usize) {
     let mut content = fs::read(file).unwrap();
     content[offset] ^= 0x10;
     fs::write(file, content).unwrap();
+}
+
+fn damage_with_parity(snapshot: &Path) {
+    flip(snapshot, 60);
+    flip(&parity_path(snapshot), 60);
 }
 
 /// Creates a voter and damages a record that is not the last one, so that the damage cannot be a torn write.
@@ -105,12 +113,62 @@ fn a_truncated_or_missing_identity_is_refused() {
 }
 
 #[test]
+fn a_bad_block_in_the_only_snapshot_costs_nothing() {
+    let faults: [fn(&mut Vec<u8>); 5] = [
+        |content| content[8] ^= 2,
+        |content| content[..BLOCK].fill(0),
+        |content| content.copy_within(..BLOCK, 17 * BLOCK),
+        |content| content.truncate(19 * BLOCK),
+        |content| content.resize(21 * BLOCK, 0),
+    ];
+    let dir = tempfile::tempdir().unwrap();
+    let state = RaftSnapshot { bytes: scramble(1, &vec![0; 20 * BLOCK]).into(), ..snapshot(8, 1) };
+    create_voter(dir.path()).write(&[store(state.clone()), compact(9)]).unwrap();
+    let file = snapshot_file(dir.path(), 8);
+    let intact = fs::read(&file).unwrap();
+    for fault in faults {
+        let mut damaged = intact.clone();
+        fault(&mut damaged);
+        fs::write(&file, &damaged).unwrap();
+
+        let mut folder = StoppedFolder::lock(dir.path()).unwrap();
+        folder.read().unwrap();
+        assert!(folder.logs[0].log.snapshot.as_ref() == Some(&state));
+        assert!(fs::read(&file).unwrap() == damaged, "a backup changes nothing");
+        drop(folder);
+
+        assert!(reopen(dir.path()).1.raft_logs[&GroupId::CONTROL].snapshot.as_ref() == Some(&state));
+        assert!(fs::read(&file).unwrap() == intact);
+        assert_eq!(damaged_files_problem(dir.path()), None);
+    }
+}
+
+#[test]
+fn a_check_finds_a_damaged_parity_and_a_start_replaces_a_damaged_or_missing_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let storage = create_voter(dir.path());
+    let parity = parity_path(&snapshot_file(dir.path(), 1));
+    let intact = fs::read(&parity).unwrap();
+    flip(&parity, 60);
+    assert_eq!(storage.log_checks()[0].damaged_groups(), [GroupId::CONTROL].into());
+    drop(storage);
+    reopen(dir.path());
+    assert_eq!(fs::read(&parity).unwrap(), intact);
+
+    let without_snapshot = parity_path(&snapshot_file(dir.path(), 5));
+    fs::rename(&parity, &without_snapshot).unwrap();
+    reopen(dir.path());
+    assert_eq!(fs::read(&parity).unwrap(), intact);
+    assert!(!without_snapshot.exists());
+}
+
+#[test]
 fn the_previous_snapshot_replaces_a_damaged_one_if_the_log_has_the_entries_between() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
     storage.write(&[store(snapshot(8, 1))]).unwrap();
     drop(storage);
-    flip(&snapshot_file(dir.path(), 8), 60);
+    damage_with_parity(&snapshot_file(dir.path(), 8));
     let (mut storage, recovered) = reopen(dir.path());
     let log = recovered.raft_logs.get(&GroupId::CONTROL).cloned().unwrap();
     assert_eq!((log.snapshot, log.entries), (Some(snapshot(1, 1)), entries(2..=10, 1)));
@@ -125,7 +183,7 @@ fn a_damaged_snapshot_is_set_aside_with_the_log_if_the_entries_before_it_were_co
     let mut storage = create_voter(dir.path());
     storage.write(&[store(snapshot(8, 1)), compact(9)]).unwrap();
     drop(storage);
-    flip(&snapshot_file(dir.path(), 8), 60);
+    damage_with_parity(&snapshot_file(dir.path(), 8));
     assert_set_aside(dir.path(), &["raft", "snapshots"]);
 }
 
@@ -167,7 +225,7 @@ fn a_damaged_log_of_other_groups_is_set_aside_without_that_of_the_control_plane(
 fn a_damaged_snapshot_of_a_region_costs_only_that_region() {
     let dir = tempfile::tempdir().unwrap();
     create_voter_of_groups(dir.path());
-    flip(&snapshot_of_group(dir.path(), 1), 60);
+    damage_with_parity(&snapshot_of_group(dir.path(), 1));
     for _ in 0..2 {
         assert_eq!((recovered_groups(dir.path()), damaged_folders(dir.path()).len()), (vec![0, 2], 1));
     }

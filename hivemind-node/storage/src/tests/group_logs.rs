@@ -29,7 +29,7 @@ fn compact_all(index: u64) -> Vec<RaftWrite> {
     vec![RaftWrite::Snapshot(snapshot(index, 1)), RaftWrite::Compact { below: index + 1 }]
 }
 
-/// The first group has the secret in its snapshot, and in entry 2.
+/// The first group has the secret in its snapshot, in the parity of that, and in entry 2.
 fn voter_with_secret(dir: &Path) -> Storage {
     let mut storage = create_voter(dir);
     let secret_snapshot = RaftWrite::Snapshot(RaftSnapshot { bytes: SECRET.into(), ..snapshot(1, 1) });
@@ -72,7 +72,7 @@ fn removed_entries_and_snapshots_leave_all_files_without_further_writes() {
                 write(&mut storage, SECOND, compact_all(1));
                 wait_for_erasure(dir.path());
             }
-            assert_eq!(files_with_secret(dir.path()), 2);
+            assert_eq!(files_with_secret(dir.path()), 3);
             write(&mut storage, FIRST, removal.clone());
             wait_for_erasure(dir.path());
             assert_eq!(files_with_secret(dir.path()), 0, "{removal:?}");
@@ -87,7 +87,7 @@ fn removed_entries_and_snapshots_leave_all_files_without_further_writes() {
 fn an_interrupted_erasure_continues_after_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = voter_with_secret(dir.path());
-    let former = fs::read_dir(dir.path().join(format!("groups/snapshots-{FIRST}"))).unwrap().next().unwrap().unwrap().path();
+    let former = dir.path().join(format!("groups/snapshots-{FIRST}/{:020}-{:020}.snapshot", 1, 1));
     let content = fs::read(&former).unwrap();
     write(&mut storage, FIRST, [append(entries(3..=3, 1)), RaftWrite::Snapshot(snapshot(3, 1)), RaftWrite::Compact { below: 3 }]);
     drop(storage);

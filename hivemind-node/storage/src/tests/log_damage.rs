@@ -15,13 +15,14 @@ use tempfile::TempDir;
 use super::{create_voter, hard_state, identity, reopen, snapshot};
 use crate::log_files::list_files;
 use crate::log_repair::written_length;
+use crate::parity::BLOCK;
+use crate::snapshot_files::parity_path;
 use crate::{Storage, damaged_files_problem};
 
 const REGION: GroupId = GroupId(1);
 const GROUPS: [GroupId; 3] = [GroupId::CONTROL, REGION, GroupId(2)];
 const CONTROL_LOG: &str = "raft/0000000000000001.raftlog";
 const GROUP_LOG: &str = "groups/raft/0000000000000001.raftlog";
-const BLOCK: usize = 4096;
 const SNAPSHOT: u64 = 30;
 const LAST: u64 = 60;
 
@@ -327,6 +328,7 @@ fn a_check_skips_snapshots_that_were_set_aside_but_not_their_successors() {
     let damage = |index: u64| {
         let file = format!("groups/snapshots-1/{index:020}-{:020}.snapshot", entry(3, REGION, index).term);
         change(&dir, &file, |content| content[30] ^= 1);
+        fs::remove_file(parity_path(&dir.path().join(file))).unwrap();
     };
     compact_all(&mut reopen(dir.path()).0, REGION);
     damage(LAST);

@@ -57,7 +57,7 @@ fn a_compacted_log_keeps_its_remaining_entries_and_its_hard_state() {
     let log = recovered.raft_logs.get(&GroupId::CONTROL).cloned().unwrap();
     assert_eq!((log.snapshot, log.hard_state), (Some(snapshot(8, 1)), Some(hard_state(1, 9))));
     assert_eq!(log.entries, entries(6..=10, 1));
-    assert_eq!(fs::read_dir(dir.path().join("snapshots")).unwrap().count(), 1);
+    assert_eq!(fs::read_dir(dir.path().join("snapshots")).unwrap().count(), 2, "one snapshot and its parity");
     storage.write(&[append(11..=12, 1)]).unwrap();
     drop(storage);
     assert_eq!(reopen(dir.path()).1.raft_logs.remove(&GroupId::CONTROL).unwrap().entries, entries(6..=12, 1));
