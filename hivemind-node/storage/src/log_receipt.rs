@@ -29,6 +29,7 @@ use serde::{Deserialize, Serialize};
 use super::log_files::{Extent, Extents, LogFile, Queue, list_files};
 use super::record_files::lock;
 use super::snapshot_files::{LogOwner, SnapshotId};
+use super::stored_entry::HistoryId;
 
 const SUFFIX: &str = ".receipt";
 const VERSION: u8 = 1;
@@ -41,6 +42,8 @@ pub(super) struct GroupSummary {
     pub(super) snapshot_id: Option<SnapshotId>,
     pub(super) entry_count: usize,
     pub(super) last_entry: Option<EntryId>,
+    /// The history that all its entries name.
+    pub(super) history: Option<HistoryId>,
     /// The index of the last entry that changes the voters.
     pub(super) last_voter_change: Option<u64>,
 }
@@ -111,6 +114,11 @@ impl OpenReceipt {
 
     pub(super) fn current(&self) -> Receipt {
         lock(&self.content).clone()
+    }
+
+    /// The id of a history that begins with the next record.
+    pub(super) fn next_history(&self) -> Option<HistoryId> {
+        lock(&self.content).files.last_key_value().map(|(file, extent)| HistoryId { file: file.number, offset: extent.end })
     }
 
     pub(super) fn add_file(&self, file: LogFile) {

@@ -7,9 +7,9 @@
 //!
 //! # Why it is safe
 //!
-//! An index and a term identify an entry and all entries before it (section 5.3 of the Raft paper). So the joined entries are the beginning
-//! of some leader's log, wherever the disk has put them. A hole after the receipt can hide anything. So the end of a group is unknown then,
-//! unless a hard state and entries of that group follow the hole.
+//! Within one [history](HistoryId), an index and a term identify an entry and all entries before it (section 5.3 of the Raft paper). So the
+//! joined entries are the beginning of some leader's log, wherever the disk has put them. A hole after the receipt can hide anything. So the
+//! end of a group is unknown then, unless a hard state and entries of that group follow the hole.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,7 +27,7 @@ use super::log_receipt::{GroupSummary, Receipt};
 use super::log_scan::{Piece, scan};
 use super::raft_log::{ABOVE_ALL_ENTRIES, FLOOR_KEY, HARD_STATE_KEY, LogContent, NO_SNAPSHOT, OWNER_KEY, SNAPSHOT_KEY, group_of};
 use super::snapshot_files::{LogOwner, SnapshotId};
-use super::stored_entry::{Link, LogTag, decode_entry};
+use super::stored_entry::{HistoryId, Link, LogTag, decode_entry};
 
 /// What is left of one group.
 pub(super) struct SalvagedGroup {
@@ -182,6 +182,12 @@ impl Expected {
 
     fn add_entries(&mut self, entries: &[Entry], queue: Queue) {
         let last = entries.last().map(|entry| EntryId { term: entry.term, index: entry.index });
+        let history = entries.last().and_then(HistoryId::of);
+        if history.is_some() && history < self.summary.history {
+            self.knows_end = false;
+            return;
+        }
+        self.summary.history = history;
         // An interrupted rewrite repeats only the first entries.
         if queue == Queue::Append {
             self.knows_end = last >= self.summary.last_entry;
@@ -204,6 +210,7 @@ impl Expected {
             SNAPSHOT_KEY => self.summary.snapshot_id = codec::decode::<SnapshotId, 256>(value).ok().filter(|id| *id != NO_SNAPSHOT),
             FLOOR_KEY if value == codec::encode(&ABOVE_ALL_ENTRIES) => {
                 self.summary.last_entry = None;
+                self.summary.history = None;
                 self.summary.last_voter_change = None;
                 self.knows_end = true;
             }
@@ -219,6 +226,7 @@ struct Remains {
     entries: BTreeMap<u64, Vec<FoundEntry>>,
     /// The highest commit index of each term.
     commits: BTreeMap<u64, u64>,
+    latest_history: Option<HistoryId>,
 }
 
 struct FoundEntry {
@@ -232,6 +240,12 @@ impl Remains {
     fn add(&mut self, item: Item, holes: usize) {
         match item {
             Item::Entries(entries) => {
+                let history = entries.first().and_then(HistoryId::of);
+                // What a former history has committed says nothing about these entries.
+                if history > self.latest_history && !self.entries.is_empty() {
+                    self.commits.clear();
+                }
+                self.latest_history = self.latest_history.max(history);
                 for stored in entries {
                     let previous_term = Link::of(&stored).map(|link| link.previous_term).or_else(|| self.term_before(stored.index, holes));
                     self.entries.entry(stored.index).or_default().push(FoundEntry { stored, previous_term, holes });
@@ -242,7 +256,7 @@ impl Remains {
                 let highest = self.commits.entry(term).or_default();
                 *highest = commit.max(*highest);
             }
-            // The group was cleared, except for its vote. Its next history may use the same indexes and terms.
+            // The group was cleared, except for its vote. Only this separates the histories of version 0.1.2.
             Item::Put { key, value } if key == SNAPSHOT_KEY && value == codec::encode(&NO_SNAPSHOT) => *self = Remains::default(),
             Item::Clean => *self = Remains::default(),
             Item::Put { .. } | Item::Compact => {}
@@ -253,6 +267,12 @@ impl Remains {
     fn term_before(&self, index: u64, holes: usize) -> Option<u64> {
         let previous = self.entries.get(&index.checked_sub(1)?)?.last()?;
         (previous.holes == holes).then_some(previous.stored.term)
+    }
+
+    fn keep_only(&mut self, history: HistoryId) {
+        for candidates in self.entries.values_mut() {
+            candidates.retain(|found| HistoryId::of(&found.stored) == Some(history));
+        }
     }
 
     /// The entries that continue a snapshot without a gap, at most up to the index `last`.
@@ -275,7 +295,10 @@ impl Remains {
 
     fn into_group(mut self, expected: Expected, knows_all_writes: bool) -> SalvagedGroup {
         let is_certain = expected.is_certain();
-        let GroupSummary { hard_state, snapshot_id, last_entry, last_voter_change, .. } = expected.summary;
+        let GroupSummary { hard_state, snapshot_id, last_entry, history, last_voter_change, .. } = expected.summary;
+        if let Some(history) = history {
+            self.keep_only(history);
+        }
         let snapshot = snapshot_id.map(|SnapshotId { index, term }| EntryId { term, index }).unwrap_or_default();
         let end = last_entry.filter(|last| last.index > snapshot.index && last.term >= snapshot.term).unwrap_or(snapshot);
         let entries = self.join(snapshot, end.index);

@@ -28,7 +28,7 @@ use super::log_files::Extents;
 use super::log_receipt::{GroupSummary, OpenReceipt, Receipt, Summaries};
 use super::log_repair::NewestFile;
 use super::snapshot_files::{LogOwner, SnapshotId};
-use super::stored_entry::{Link, LogTag, decode_entry, encode_entries};
+use super::stored_entry::{HistoryId, Link, LogTag, decode_entry, encode_entries};
 use super::{data_folder, log_repair};
 
 /// raft-engine's region id for a group. It must not be 0.
@@ -90,6 +90,8 @@ struct GroupLog {
     bytes: u64,
     /// The indexes of those that change the voters, in their order.
     voter_changes: Vec<u64>,
+    /// The history that all these entries name.
+    history: Option<HistoryId>,
 }
 
 struct EntryInfo {
@@ -135,6 +137,7 @@ impl GroupLog {
             snapshot_id: self.snapshot_id,
             entry_count: self.entries.len(),
             last_entry: self.index_range.zip(self.entries.back()).map(|((_, index), last)| EntryId { term: last.term, index }),
+            history: self.history,
             last_voter_change: self.voter_changes.last().copied(),
         }
     }
@@ -145,6 +148,9 @@ impl GroupLog {
         self.bytes -= self.entries.drain(..(start - first) as usize).map(|entry| entry.size).sum::<u64>();
         self.voter_changes.retain(|index| *index >= start);
         self.index_range = (start <= last).then_some((start, last));
+        if self.entries.is_empty() {
+            self.history = None;
+        }
     }
 }
 
@@ -320,14 +326,18 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         }
         self.is_unused = false;
         self.has_staged_replacement |= index_range.is_some_and(|(_, last)| first.index <= last);
+        if self.index_range(group).is_none() {
+            self.group(group)?.history = self.receipt.next_history();
+        }
+        let tag = LogTag::of(self.owner, group);
         let log = self.group(group)?;
-        let previous_term = log.term_before(first.index);
+        let link = Link { log: tag, history: log.history, previous_term: log.term_before(first.index) };
         log.add(entries);
         if first.index < log.floor {
             log.floor = first.index;
             self.put(group, FLOOR_KEY, codec::encode(&first.index))?;
         }
-        let stored = encode_entries(entries, Link { log: LogTag::of(self.owner, group), previous_term });
+        let stored = encode_entries(entries, link);
         self.staged.add_entries::<EntryIndex>(region(group), &stored).map_err(|error| self.engine_failed(error))
     }
 
@@ -347,6 +357,12 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             return Ok(());
         }
         self.cleaner.announce_erasure().map_err(|error| WriteError::io(&self.dir, error))
+    }
+
+    /// Leaves removed entries in the files, as a full disk does.
+    #[cfg(test)]
+    pub(super) fn skip_next_erasure(&mut self) {
+        self.is_unused = true;
     }
 
     /// Waits until the old files are deleted.
@@ -388,7 +404,10 @@ impl<F: FileSystem + 'static> RaftLog<F> {
                 self.staged.add_command(region(group), Command::Clean);
             }
         }
-        self.commit()
+        self.commit()?;
+        // With an older receipt, a hole could hide this record, and the former entries would seem to continue the next snapshot.
+        let _older_receipt_stays = self.receipt.save_durably();
+        Ok(())
     }
 
     /// The groups that have a log.
@@ -486,7 +505,9 @@ fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: Grou
     let mut entries = run_in_thread(|| entries(engine, group, LogTag::of(owner, group)))?;
     let compacted = entries.partition_point(|entry| entry.index < floor);
     entries.drain(..compacted);
-    let mut log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, ..GroupLog::default() };
+    let history = entries.last().and_then(HistoryId::of);
+    let entries: Vec<RaftEntry> = entries.into_iter().map(decode_entry).collect();
+    let mut log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, history, ..GroupLog::default() };
     log.add(&entries);
     Ok(FoundGroup { owner, log, content: LogContent { hard_state, snapshot_id, entries }, has_compacted_entries: compacted > 0 })
 }
@@ -564,7 +585,7 @@ fn open_engine<F: FileSystem>(dir: &Path, files: F, extents: Extents, file_bytes
     Ok(OpenedEngine { engine: Arc::new(engine), failure, receipt })
 }
 
-fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId, tag: LogTag) -> io::Result<Vec<RaftEntry>> {
+fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId, tag: LogTag) -> io::Result<Vec<Entry>> {
     let region = region(group);
     let (Some(first), Some(last)) = (engine.first_index(region), engine.last_index(region)) else {
         return Ok(Vec::new());
@@ -578,7 +599,7 @@ fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId
     if stored.iter().any(|entry| tag.rejects(entry)) {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "it has entries of another log"));
     }
-    Ok(stored.into_iter().map(decode_entry).collect())
+    Ok(stored)
 }
 
 /// Runs an operation that reads entries in a new thread.

@@ -1,6 +1,6 @@
 //! The form in which raft-engine stores an entry.
 //!
-//! Each entry has a *link*: it names its log, and the term of the entry before it. With that, the entries in a damaged log can be joined
+//! Each entry has a *link*: it names its log, its history, and the term of the entry before it. With that, the entries in a damaged log can be joined
 //! again. Versions up to 0.1.2 write no link, and ignore it.
 
 use hivemind_core::ids::GroupId;
@@ -27,15 +27,33 @@ impl LogTag {
     }
 }
 
+/// Identifies the entries that a group has stored since its log was last empty. A cleared group may use an index and a term again, so
+/// these identify an entry only within one history.
+///
+/// It is the place in the files at which the first of these entries was written. So a later history is greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct HistoryId {
+    pub(super) file: u64,
+    pub(super) offset: usize,
+}
+
+impl HistoryId {
+    pub(super) fn of(stored: &Entry) -> Option<Self> {
+        Link::of(stored)?.history
+    }
+}
+
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Link {
     pub(super) log: LogTag,
+    /// `None` if the history has entries without a link.
+    pub(super) history: Option<HistoryId>,
     pub(super) previous_term: u64,
 }
 
 impl Link {
     pub(super) fn of(stored: &Entry) -> Option<Link> {
-        codec::decode::<Link, 32>(&stored.context).ok()
+        codec::decode::<Link, 64>(&stored.context).ok()
     }
 }
 

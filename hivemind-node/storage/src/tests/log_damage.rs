@@ -10,13 +10,15 @@ use hivemind_core::rng::Rng;
 use hivemind_core::storage::{RaftEntry, RaftWrite, RecoveredRaftLog, Write};
 use protobuf::Message as _;
 use raft::eraftpb::HardState;
+use raft_engine::env::DefaultFileSystem;
 use tempfile::TempDir;
 
 use super::{create_voter, hard_state, identity, reopen, snapshot};
 use crate::log_files::list_files;
 use crate::log_repair::written_length;
 use crate::parity::BLOCK;
-use crate::snapshot_files::parity_path;
+use crate::raft_log::{FILE_BYTES, RaftLog};
+use crate::snapshot_files::{SnapshotId, parity_path};
 use crate::{Storage, damaged_files_problem};
 
 const REGION: GroupId = GroupId(1);
@@ -338,4 +340,37 @@ fn a_check_skips_snapshots_that_were_set_aside_but_not_their_successors() {
     write(&mut storage, REGION, RaftWrite::Snapshot(snapshot(LAST, entry(3, REGION, LAST).term)));
     damage(LAST);
     assert_eq!(check.damaged_groups(), [REGION].into());
+}
+
+#[test]
+fn a_hole_over_the_clearing_of_a_group_does_not_join_its_two_histories() {
+    for vote in [None, Some(hard_state(1, 0))] {
+        let running = tempfile::tempdir_in("/dev/shm").unwrap();
+        let mut storage = create_voter(running.path());
+        write(&mut storage, REGION, RaftWrite::Snapshot(snapshot(1, 1)));
+        append(&mut storage, REGION, entry(1, REGION, 2));
+        append(&mut storage, REGION, entry(1, REGION, 3));
+        drop(storage);
+        let hole_start = read(&running, GROUP_LOG).len();
+
+        let mut log = RaftLog::open(&running.path().join("groups/raft"), DefaultFileSystem, FILE_BYTES).unwrap().unwrap().0;
+        log.skip_next_erasure();
+        log.clear(REGION, vote.as_ref()).unwrap();
+        log.set_snapshot(REGION, SnapshotId { index: 1, term: 1 }).unwrap();
+        let ends = [2, 3, 4].map(|index| {
+            log.append(REGION, Some(&hard_state(1, 1)), &[entry(2, REGION, index)]).unwrap();
+            log.commit().unwrap();
+            written_length(&read(&running, GROUP_LOG))
+        });
+        for has_receipt in [true, false] {
+            let dir = copy_of(&running);
+            change(&dir, GROUP_LOG, |content| content[hole_start..ends[1]].fill(0));
+            if !has_receipt {
+                fs::remove_file(receipt(&dir, "groups/raft")).unwrap();
+            }
+            let left = &logs(&dir)[&REGION];
+            assert_eq!(left.entries, []);
+            assert_eq!(LogLoss::of_log(left).unwrap().end, Some(EntryId { term: 1, index: 4 }));
+        }
+    }
 }
