@@ -2,6 +2,7 @@
 //!
 #![doc = include_str!("README.md")]
 
+mod background_sync;
 mod block_cache;
 mod cache;
 pub mod checksummed_file;

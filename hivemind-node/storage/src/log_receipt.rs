@@ -1,12 +1,13 @@
 //! The *receipt* of a Raft log: a small file that says what the disk has confirmed.
 //!
-//! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of the log. It is synced only when the log is
-//! closed.
+//! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of the log. A
+//! [thread](super::background_sync) syncs it soon afterwards.
 //!
 //! | after | the receipt is |
 //! |---|---|
 //! | a clean stop, or a kill | exact |
-//! | a power loss, or a run of version 0.1.2 | perhaps older than the log |
+//! | a power loss | without the writes of about the last 0.2 s |
+//! | a run of version 0.1.2 | without the writes of that run |
 //!
 //! It is never ahead of an intact log, so a torn write is no evidence of a loss. A receipt that cannot be read or written is ignored.
 
@@ -15,7 +16,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
@@ -26,6 +27,7 @@ use hivemind_core::internal::EntryId;
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 
+use super::background_sync::BackgroundSync;
 use super::log_files::{Extent, Extents, LogFile, Queue, list_files};
 use super::record_files::lock;
 use super::snapshot_files::{LogOwner, SnapshotId};
@@ -34,6 +36,7 @@ use super::stored_entry::HistoryId;
 const SUFFIX: &str = ".receipt";
 const VERSION: u8 = 1;
 const MAX_BYTES: usize = 1 << 20;
+const BOOT_ID_FILE: &str = "/proc/sys/kernel/random/boot_id";
 
 /// What a log has of one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +53,23 @@ pub(super) struct GroupSummary {
 
 pub(super) type Summaries = BTreeMap<GroupId, GroupSummary>;
 
+/// For how long a receipt on disk is known to be the last one that was written.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+enum Exactness {
+    #[default]
+    Unknown,
+    /// The log was open, so a later receipt may have been only in the page cache. This has a checksum of the boot id.
+    DuringBoot([u8; 4]),
+    /// The log was closed.
+    Always,
+}
+
+impl Exactness {
+    fn of_open_log() -> Self {
+        fs::read(BOOT_ID_FILE).map_or(Exactness::Unknown, |id| Exactness::DuringBoot(crc32fast::hash(&id).to_le_bytes()))
+    }
+}
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Receipt {
     /// `None` in a log without groups.
@@ -57,6 +77,7 @@ pub(super) struct Receipt {
     pub(super) files: Extents,
     /// The groups after the last record of these files.
     pub(super) groups: Summaries,
+    exactness: Exactness,
 }
 
 impl Receipt {
@@ -66,6 +87,26 @@ impl Receipt {
         let receipt = fs::read(path).ok().and_then(|bytes| Receipt::decode(&bytes, log_id)).unwrap_or_default();
         let is_outdated = Queue::Append.files(dir)?.first() > receipt.files.keys().next_back();
         Ok(if is_outdated { Receipt::default() } else { receipt })
+    }
+
+    /// Whether a power loss may have left acknowledged writes after the end of this receipt.
+    pub(super) fn may_be_behind(&self) -> bool {
+        match self.exactness {
+            Exactness::Unknown => true,
+            Exactness::DuringBoot(_) => self.exactness != Exactness::of_open_log(),
+            Exactness::Always => false,
+        }
+    }
+
+    /// Lets the receipt in `dir` be of an earlier boot.
+    #[cfg(test)]
+    pub(super) fn simulate_reboot(dir: &Path) {
+        let (log_id, path) = list_files(dir, SUFFIX).unwrap().remove(0);
+        let mut receipt = Receipt::read(dir).unwrap();
+        if let Exactness::DuringBoot(boot) = &mut receipt.exactness {
+            boot[0] ^= 1;
+        }
+        fs::write(path, receipt.encode(log_id)).unwrap();
     }
 
     /// Whether the log ends where the receipt does, but has other content. Then it lacks an old file.
@@ -95,7 +136,9 @@ pub(super) struct OpenReceipt {
     /// Is in the name and in the content, so that the receipt of another log is invalid here.
     log_id: u64,
     /// `None` if the disk had no room for it.
-    file: Option<File>,
+    file: Option<Arc<File>>,
+    /// `None` without a file, or if the thread could not start.
+    sync: Option<BackgroundSync>,
     content: Mutex<Receipt>,
     /// Whether a file of the log may not match the receipt. Each check sets it anew.
     pub(super) is_suspect: AtomicBool,
@@ -108,8 +151,11 @@ impl OpenReceipt {
     pub(super) fn new(dir: &Path, files: Extents) -> io::Result<Self> {
         let log_id = list_files(dir, SUFFIX)?.pop().map_or_else(new_log_id, |(log_id, _)| log_id);
         let path = dir.join(format!("{log_id}{SUFFIX}"));
-        let content = Mutex::new(Receipt { files, ..Receipt::default() });
-        Ok(OpenReceipt { file: open(&path).ok(), path, log_id, content, is_suspect: AtomicBool::new(false), set_aside: Mutex::default() })
+        let content = Mutex::new(Receipt { files, exactness: Exactness::of_open_log(), ..Receipt::default() });
+        let file = open(&path).ok().map(Arc::new);
+        // After a failed sync, the disk has an older receipt.
+        let sync = file.clone().and_then(|file| BackgroundSync::start(move || drop(file.sync_data())).ok());
+        Ok(OpenReceipt { file, sync, path, log_id, content, is_suspect: AtomicBool::new(false), set_aside: Mutex::default() })
     }
 
     pub(super) fn current(&self) -> Receipt {
@@ -139,11 +185,20 @@ impl OpenReceipt {
         content.groups = groups;
     }
 
-    /// Writes the receipt without a sync. All its records must be durable, and its groups up to date.
+    /// Writes the receipt, and does not wait for its sync. All its records must be durable, and its groups up to date.
     pub(super) fn save(&self) {
         if let Some(file) = &self.file {
             let _older_receipt_stays = self.write_to(file);
         }
+        if let Some(sync) = &self.sync {
+            sync.request();
+        }
+    }
+
+    /// Like [`OpenReceipt::save_durably`], after the last write of the log.
+    pub(super) fn close(&self) -> io::Result<()> {
+        lock(&self.content).exactness = Exactness::Always;
+        self.save_durably()
     }
 
     /// Like [`OpenReceipt::save`], but durable.

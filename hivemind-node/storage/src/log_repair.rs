@@ -204,7 +204,9 @@ pub(super) fn is_torn(rest: &[u8], at: usize, signature: u32) -> bool {
         return false;
     }
     let Some(header) = record_header(rest) else {
-        return is_length_missing(rest, at) || is_sector_missing(&rest[..written_length], at);
+        // Only the sectors of the header itself can explain that it is invalid.
+        let header_sectors = (at + RECORD_HEADER_LENGTH).next_multiple_of(SECTOR) - at;
+        return is_length_missing(rest, at) || is_sector_missing(&rest[..written_length.min(header_sectors)], at);
     };
     let has_data_after_it = written_length > header.length;
     if has_data_after_it && is_length_missing(rest, at) {

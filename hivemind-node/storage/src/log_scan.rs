@@ -92,7 +92,8 @@ impl FileScan<'_> {
         let records = self.records();
         let receipt_end = receipt_end(receipt, self.file);
         let has_later_write = records.iter().any(|record| record.start >= receipt_end && is_later(&self.content[record.clone()], receipt));
-        let receipt_end = if !has_later_write && self.ends_with_block_of(receipt_end, &records) { usize::MAX } else { receipt_end };
+        let may_have_later_write = has_later_write || receipt.may_be_behind();
+        let receipt_end = if !may_have_later_write && self.ends_with_block_of(receipt_end, &records) { usize::MAX } else { receipt_end };
         let mut end = FILE_HEADER.len();
         for record in records {
             // No record that was written here crosses the end of the receipt.
@@ -104,6 +105,10 @@ impl FileScan<'_> {
             }
             end = record.end;
             visit(Piece { queue, record: Some(&self.content[record]), is_in_receipt: end <= receipt_end });
+        }
+        // A torn write leaves confirmed records intact. So this is damage, and nothing shows how many later records it has taken.
+        if may_have_later_write && end < receipt_end && receipt_end != usize::MAX {
+            return visit(Piece { queue, record: None, is_in_receipt: false });
         }
         let rest = self.content.get(end..).unwrap_or_default();
         let is_whole = if self.is_last { is_torn(rest, end, self.file.signature()) } else { self.content.len() == end };

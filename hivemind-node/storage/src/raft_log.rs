@@ -178,7 +178,7 @@ impl<F: FileSystem> Drop for RaftLog<F> {
         self.cleaner.finish();
         // After a failure, the last record may not be durable.
         if self.failure.get().is_none() {
-            let _older_receipt_stays = self.receipt.save_durably();
+            let _older_receipt_stays = self.receipt.close();
         }
     }
 }
@@ -249,7 +249,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             return Err(damaged(dir, "its groups belong to several members"));
         }
         opened.receipt.set_groups(owner, summaries);
-        opened.receipt.save();
+        // After the next write, the disk must not say any more that the log is closed.
+        let _older_receipt_stays = opened.receipt.save_durably();
         let mut log = RaftLog::new(dir, opened, owner, file_bytes).map_err(failed)?;
         let mut contents = BTreeMap::new();
         for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {

@@ -15,6 +15,7 @@ use tempfile::TempDir;
 
 use super::{create_voter, hard_state, identity, reopen, snapshot};
 use crate::log_files::list_files;
+use crate::log_receipt::Receipt;
 use crate::log_repair::written_length;
 use crate::parity::BLOCK;
 use crate::raft_log::{FILE_BYTES, RaftLog};
@@ -373,4 +374,45 @@ fn a_hole_over_the_clearing_of_a_group_does_not_join_its_two_histories() {
             assert_eq!(LogLoss::of_log(left).unwrap().end, Some(EntryId { term: 1, index: 4 }));
         }
     }
+}
+
+#[test]
+fn after_a_power_loss_damage_that_is_no_torn_write_may_hide_writes_after_the_receipt() {
+    let running = tempfile::tempdir_in("/dev/shm").unwrap();
+    let mut storage = create_voter(running.path());
+    let old = fs::read(receipt(&running, "raft")).unwrap();
+    let end = written_length(&read(&running, CONTROL_LOG));
+    append(&mut storage, GroupId::CONTROL, entry(3, GroupId::CONTROL, 11));
+    let loss_after = |fault: &dyn Fn(&mut Vec<u8>)| {
+        let dir = copy_of(&running);
+        fs::write(receipt(&dir, "raft"), &old).unwrap();
+        Receipt::simulate_reboot(&dir.path().join("raft"));
+        change(&dir, CONTROL_LOG, |content| {
+            content.resize(2 * BLOCK, 0);
+            fault(content);
+        });
+        LogLoss::of_log(&logs(&dir)[&GroupId::CONTROL])
+    };
+    let unknown = Some(LogLoss { end: None, voter_change: VoterChange::Unknown });
+    assert_eq!(loss_after(&|content| content[end - 20..].fill(0)), unknown);
+    assert_eq!(loss_after(&|content| content[end - 20..BLOCK].fill(7)), unknown);
+    assert_eq!(loss_after(&|content| content.truncate(end - 20)), unknown);
+    let foreign_data_with_zeros = |content: &mut Vec<u8>| {
+        content[end..end + 100].fill(7);
+        content[BLOCK] = 7;
+    };
+    assert_eq!(loss_after(&foreign_data_with_zeros), unknown);
+    assert_eq!(loss_after(&|content| content[end + 100..].fill(0)), None, "a torn write");
+}
+
+#[test]
+fn the_receipt_of_a_clean_stop_stays_exact_after_a_reboot_until_the_next_start() {
+    let dir = stopped_voter(3);
+    let may_be_behind_after_reboot = || {
+        Receipt::simulate_reboot(&dir.path().join("raft"));
+        Receipt::read(&dir.path().join("raft")).unwrap().may_be_behind()
+    };
+    assert!(!may_be_behind_after_reboot());
+    let _running = reopen(dir.path());
+    assert!(may_be_behind_after_reboot());
 }
