@@ -162,7 +162,8 @@ fn a_copy_that_has_differed_cannot_be_deleted_before_its_replica_is_mended() {
 #[test]
 fn a_region_continues_with_an_outvoted_copy_only_if_the_operator_names_it() {
     let mut net = Network::new();
-    (net.has_region, net.uses_files) = (true, true);
+    net.has_region = true;
+    net.uses_files = true;
     let mut net = cluster_of(net, &HOSTS[..3]);
     commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
     let (group, _) = region(&net, "v1").unwrap();

@@ -17,7 +17,8 @@ use crate::regions::put_within;
 /// Voters whose region `global` has 60 records of 20 KB.
 pub(crate) fn cluster(voters: &[&str]) -> Network {
     let mut net = Network::new();
-    (net.has_region, net.uses_files) = (true, true);
+    net.has_region = true;
+    net.uses_files = true;
     net.bootstrap("v1", NodeKind::Voter);
     for name in &voters[1..] {
         net.run(seconds(2));

@@ -181,7 +181,8 @@ pub(super) struct RecordHeader {
 
 pub(super) fn record_header(bytes: &[u8]) -> Option<RecordHeader> {
     let read_u64 = |from: usize| bytes.get(from..from + 8).map(|eight| u64::from_be_bytes(eight.try_into().expect("eight bytes")));
-    let (first, items) = (read_u64(0)?, usize::try_from(read_u64(8)?).ok()?);
+    let first = read_u64(0)?;
+    let items = usize::try_from(read_u64(8)?).ok()?;
     let length = usize::try_from(first >> 8).ok()?;
     // The low byte is the compression type. hivemind never compresses records.
     (first & 0xff == 0 && items >= RECORD_HEADER_LENGTH && length > items.saturating_add(CHECKSUM))
@@ -192,7 +193,8 @@ pub(super) fn record_header(bytes: &[u8]) -> Option<RecordHeader> {
 pub(super) fn complete_record_length(bytes: &[u8], signature: u32) -> Option<usize> {
     let RecordHeader { length, items } = record_header(bytes)?;
     let record = bytes.get(..length)?;
-    let (entries, footer) = (&record[RECORD_HEADER_LENGTH..items], &record[items..]);
+    let entries = &record[RECORD_HEADER_LENGTH..items];
+    let footer = &record[items..];
     (has_valid_checksum(footer, signature) && (entries.is_empty() || has_valid_checksum(entries, 0))).then_some(length)
 }
 

@@ -43,6 +43,7 @@ pub(crate) struct FileIdentity(u64);
 
 impl FileIdentity {
     fn stamp(self, offset: u64) -> [u8; STAMP_BYTES] {
+        // Identities are hashes of 64 bits, so the ranges of two files practically never overlap.
         self.0.wrapping_add(offset).to_le_bytes()
     }
 }
@@ -71,6 +72,7 @@ impl Binding {
         if let Binding::Stamps(identity) = self {
             output.extend_from_slice(&identity.stamp(offset));
         }
+        // The checksum covers the stamp, so a piece cannot consist of the content of one place and the stamp of another.
         let sum = checksum(&output[start..]);
         output.extend_from_slice(&sum);
         self.note(&output[start..], offset);
@@ -94,6 +96,7 @@ impl Binding {
 
     /// Whether a piece with a right CRC-32 belongs at a place.
     pub(super) fn accepts(&self, piece: &[u8], place: Place) -> bool {
+        debug_assert!(piece.len() >= place.length() + CHECKSUM_BYTES, "a piece includes its trailer");
         match self {
             Binding::Stamps(identity) => piece[place.length()..].starts_with(&identity.stamp(place.offset)),
             Binding::Fingerprints(all) => all.binary_search(&fingerprint(piece, place.offset)).is_ok(),
@@ -101,6 +104,7 @@ impl Binding {
     }
 }
 
+/// Mixes the offset in, so that a piece of the same file does not match at another place.
 fn fingerprint(piece: &[u8], mut offset: u64) -> u32 {
     let sum = piece.last_chunk().expect("a piece ends with its checksum");
     u32::from_le_bytes(*sum) ^ split_mix(&mut offset) as u32

@@ -135,23 +135,15 @@ impl Value for Newest {
     }
 }
 
-impl Value for Revision {
-    fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
-        codec::encode_into(self, bytes);
-        &[]
-    }
-
-    fn read(bytes: &[u8], _: Body) -> Option<Self> {
-        codec::decode::<Self, MAX_VALUE_BYTES>(bytes).ok()
-    }
-
-    fn memory(&self) -> u64 {
+/// A value without a body, which is stored in the wire encoding.
+pub(crate) trait EncodedValue: serde::Serialize + serde::de::DeserializeOwned + Clone + Send + Sync + 'static {
+    /// See [`Value::memory`].
+    fn heap_bytes(&self) -> u64 {
         0
     }
 }
 
-/// The subject and the size of a record in the history.
-impl Value for (Subject, u64) {
+impl<V: EncodedValue> Value for V {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         codec::encode_into(self, bytes);
         &[]
@@ -162,7 +154,16 @@ impl Value for (Subject, u64) {
     }
 
     fn memory(&self) -> u64 {
-        self.0.memory()
+        self.heap_bytes()
+    }
+}
+
+impl EncodedValue for Revision {}
+
+/// The subject and the size of a record in the history.
+impl EncodedValue for (Subject, u64) {
+    fn heap_bytes(&self) -> u64 {
+        Key::memory(&self.0)
     }
 }
 

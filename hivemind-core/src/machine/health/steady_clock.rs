@@ -20,6 +20,7 @@ use crate::wire::codec;
 
 /// The date in the cache is at most this old, in milliseconds. Without it, each restart of an idle region would look like a jump.
 const SAVE_INTERVAL_MS: u64 = MAX_CLOCK_STEP_MS / 4;
+const _: () = assert!(SAVE_INTERVAL_MS < MAX_CLOCK_STEP_MS, "the age of the saved date alone is not a jump");
 /// The time between two questions to one member.
 const QUESTION_INTERVAL: Duration = Duration::from_mins(5);
 
@@ -40,6 +41,7 @@ impl SteadyClock {
         let entry = cache.iter().find(|(key, _)| *key == STEADY_CLOCK_KEY);
         let saved = entry.and_then(|(_, value)| codec::decode::<KnownDate, 64>(value).ok());
         let KnownDate { date, steady_since } = saved.unwrap_or(KnownDate { date: now.wall, steady_since: now.wall });
+        // No monotonic clock has measured the time since the stop, so all of it counts as one step.
         let mut clock = SteadyClock { since: steady_since, last: Now { wall: date, ..now }, saved: date, asked: BTreeMap::new() };
         clock.observe(now);
         clock
@@ -50,6 +52,7 @@ impl SteadyClock {
         let elapsed_ms = now.time.since(self.last.time).as_secs().saturating_mul(1000);
         if now.wall.0.abs_diff(self.last.wall.0.saturating_add(elapsed_ms)) > MAX_CLOCK_STEP_MS {
             self.since = now.wall;
+            // Their answers were compared with the former date, so they may be asked again at once.
             self.asked.clear();
         }
         self.last = now;
@@ -83,6 +86,7 @@ impl SteadyClock {
             ClockMessage::DateWanted => ctx.transmit(from, Channel::Ordered, NodeMessage::Clock(ClockMessage::Date(self.date()))),
             ClockMessage::Date(other) => {
                 let agrees = other.date.0.abs_diff(self.last.wall.0) <= TOLERANCE_MS;
+                // A confirmed date deletes records, so only the members that this node has chosen may confirm it.
                 if agrees && self.asked.contains_key(&from) {
                     self.since = self.since.min(other.steady_since);
                 }

@@ -40,16 +40,19 @@ pub(super) struct EffectLog {
 impl EffectLog {
     /// Adds an applied entry. If it does not follow the last one, the log begins again.
     pub(super) fn push(&mut self, index: u64, effects: u64) {
+        debug_assert!(index > 0, "a Raft log begins at index 1");
         if self.sums.is_empty() || index != self.last() + 1 {
             *self = EffectLog { first: index - 1, sums: VecDeque::from([0]), ..EffectLog::default() };
         }
         let mut sum = self.sums.back().copied().unwrap_or_default();
+        // A sum ignores the order, so the index is part of each term.
         EffectHash::new(index).number(effects).add_to(&mut sum);
         if self.sums.len() == MAX_ENTRIES {
             self.sums.pop_front();
             self.first += 1;
         }
         self.sums.push_back(sum);
+        debug_assert_eq!(self.last(), index, "each entry has one sum");
     }
 
     fn last(&self) -> u64 {
@@ -62,6 +65,7 @@ impl EffectLog {
     }
 
     fn span(&self, after: u64, through: u64) -> Option<EffectSpan> {
+        // Voters begin their sums at different entries, so only differences can be compared.
         let sum = self.sum_at(through)?.wrapping_sub(self.sum_at(after)?);
         Some(EffectSpan { version: EffectHash::VERSION, after, through, sum })
     }
@@ -75,6 +79,7 @@ impl EffectLog {
         if self.offered <= after {
             return None;
         }
+        debug_assert!(self.offered <= self.last(), "only applied entries are offered");
         self.span(after, self.offered)
     }
 
@@ -92,6 +97,7 @@ impl EffectLog {
             Some(_) => SpanCheck::Different,
             None if span.after < self.first => SpanCheck::Forgotten { through: self.first },
             None if span.through > applied => SpanCheck::Ahead,
+            // A snapshot has taken this node past these entries.
             None => SpanCheck::Forgotten { through: span.through },
         }
     }
