@@ -3,7 +3,7 @@
 //! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
 //! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
 
-/// A bug. S1 to S18 and L1 to L7 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S21 and L1 to L7 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -101,6 +101,10 @@ pub enum InjectedBug {
     LostEntriesIgnored,
     /// L7: a leader that is short of room stays leader, and the fullest disk limits a region.
     ShortVoterStopsWrites,
+    /// S19: the voters of a state machine move only its snapshot to the id of its entry.
+    AdoptionDropsEntries,
+    /// S20: a node runs the log of a state machine that it has not installed.
+    DaemonRunsStateMachine,
     /// S18: the leader ignores the effects that its followers report.
     EffectsIgnored,
     /// S18: the leader compares the effects of a follower with those of other entries.
