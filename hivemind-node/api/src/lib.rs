@@ -4,6 +4,7 @@
 mod anonymous;
 pub mod key_escape;
 pub mod legacy;
+mod lock_name;
 pub mod model;
 pub mod origin;
 pub mod registry;
@@ -12,6 +13,13 @@ mod time_text;
 
 pub use anonymous::Anonymous;
 pub use time_text::rfc3339;
+
+#[doc(hidden)]
+pub mod internal {
+    //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
+
+    pub use crate::lock_name::{LockName, LockNameError};
+}
 
 /// The default port of the HTTP API.
 pub const DEFAULT_HTTP_PORT: u16 = 6553;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hivemind_api::registry::EntryName;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::lock_table::{Contender, Holder, entry_name};
+use crate::lock_table::{Contender, Holder, entry_name, lock_name};
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
 use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient};
 
@@ -16,6 +16,7 @@ impl RegionClient {
     /// Waits until this program has the lock with this name in the region. It also waits while the region has no quorum.
     ///
     /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders get it in no certain order.
+    /// A name has up to 128 characters, such as `backup`, `user:42` or `jobs/import`.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -39,7 +40,7 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn leader(&self, lock: &str) -> Result<Option<String>, ClientError> {
-        Ok(self.holder_of(&entry_name(lock)?).await?.map(|(holder, _)| holder))
+        Ok(self.holder_of(&lock_name(lock)?).await?.map(|(holder, _)| holder))
     }
 
     /// The name of the embedded node, or else of this machine.
@@ -124,7 +125,7 @@ impl LockRequest {
     async fn acquire(&self, mut has_answered: bool, mut last_doubt: Option<Instant>) -> Result<Lock, ClientError> {
         check_ttl(self.ttl)?;
         let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
-        let contender = Contender { client: self.client.clone(), name: entry_name(&self.name)?, holder, ttl: self.ttl };
+        let contender = Contender { client: self.client.clone(), name: lock_name(&self.name)?, holder, ttl: self.ttl };
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
         loop {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_api::internal::LockName;
 use hivemind_api::model::{self, ApiErrorKind, LeaseBody};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, TABLE};
 use hivemind_records::internal::{Query, requests};
@@ -23,6 +24,10 @@ pub(crate) fn registry() -> StreamName {
 
 pub(crate) fn entry_name(name: &str) -> Result<EntryName, ClientError> {
     EntryName::new(name).map_err(|error| ClientError::invalid(format!("{name:?}: {error}")))
+}
+
+pub(crate) fn lock_name(name: &str) -> Result<LockName, ClientError> {
+    LockName::new(name).map_err(|error| ClientError::invalid(format!("{name:?}: {error}")))
 }
 
 impl RegionClient {
@@ -48,7 +53,7 @@ impl RegionClient {
     }
 
     /// The holder of a lock, and the revision up to which that is known.
-    pub(crate) async fn holder_of(&self, name: &EntryName) -> Result<Option<(String, Revision)>, ClientError> {
+    pub(crate) async fn holder_of(&self, name: &LockName) -> Result<Option<(String, Revision)>, ClientError> {
         let found = self.read_registry(name.lease_key().as_str(), 1).await?;
         let Some(lease) = found.records.first() else { return Ok(None) };
         // A lease that a salvage has given up has no name.
@@ -61,7 +66,7 @@ impl RegionClient {
 #[derive(Clone, Debug)]
 pub(crate) struct Contender {
     pub(crate) client: RegionClient,
-    pub(crate) name: EntryName,
+    pub(crate) name: LockName,
     pub(crate) holder: EntryName,
     pub(crate) ttl: Duration,
 }
@@ -103,10 +108,11 @@ impl Contender {
 
     /// If the lock has the name of a registered service, only its holder is `master` from now on. A plain lock leaves no key behind.
     async fn mark_service(&self) -> Result<(), ClientError> {
+        let Some(service) = self.name.service() else { return Ok(()) };
         // One of the two can be the lease.
-        let found = self.client.read_registry(&format!("srv/{}/*", self.name), 2).await?;
+        let found = self.client.read_registry(&format!("srv/{service}/*"), 2).await?;
         let has_hosts = found.records.iter().any(|record| EntryPath::of(&record.subject).is_some());
-        let mark = self.name.lease_mark_key();
+        let mark = service.lease_mark_key();
         if has_hosts && self.client.read_registry(mark.as_str(), 1).await?.records.is_empty() {
             self.client.write_to_registry(NewRecord::new(mark, "{}".into())).await?;
         }

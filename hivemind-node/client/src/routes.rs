@@ -263,7 +263,8 @@ pub fn registry_entry(key: impl Display) -> Route {
 
 /// The lease of a lock, or of the leader of a service.
 pub fn lease(name: impl Display) -> Route {
-    Route::new(format!("/srv/{}/leader", encoded(name)))
+    // The name is one part of the path, also if it has slashes.
+    Route::new(format!("/srv/{}/leader", encoded(name).replace('/', "%2F")))
 }
 
 /// The web-hooks of a resource, such as `app/dm`.

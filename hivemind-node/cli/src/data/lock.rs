@@ -8,6 +8,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use clap::Args;
+use hivemind_api::internal::LockName;
 use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
 use hivemind_client::internal::resume_lock_request;
@@ -43,8 +44,8 @@ const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
 #[derive(Clone, Debug, Args)]
 pub struct LockArgs {
     /// Name of the lock. The holder leads the service with this name
-    #[arg(value_parser = EntryName::new)]
-    pub name: EntryName,
+    #[arg(value_parser = LockName::new)]
+    pub name: LockName,
     /// Region that has the lock. The same name in another region is another lock. Default: global
     #[arg(long, value_name = "NAME", value_parser = RegionName::new)]
     pub region: Option<RegionName>,

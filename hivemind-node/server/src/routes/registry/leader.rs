@@ -3,17 +3,18 @@
 use std::time::Duration;
 
 use axum::response::Response;
+use hivemind_api::internal::LockName;
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
-use hivemind_client::ClientError;
+use hivemind_client::{ClientError, routes};
 use hivemind_client::internal::{Query, requests};
 use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
-use super::{RegistryAccess, SERVICE, delete_entry, holder, name, not_written, read_entry, respond, updated_at};
+use super::{RegistryAccess, delete_entry, holder, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, RECORD_CONSISTENCY, REGION, WAIT};
+use crate::parameter::{AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, REGION, Rule, WAIT};
 use crate::query::route_query;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
@@ -24,22 +25,31 @@ const MIN_LIFETIME: Duration = Duration::from_secs(1);
 /// The longest one. A holder that crashes blocks all others for this time.
 const MAX_LIFETIME: Duration = Duration::from_hours(365 * 24);
 
+/// Up to 128 characters without control characters and unusual spaces.
+const LOCK_PATTERN: &str = r"^[^\x00-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]{1,128}$";
+const LOCK: Parameter =
+    Parameter::in_path("registered", "The name of a registered service, or of a lock. Write a slash as `%2F`.", &[Rule::Pattern(LOCK_PATTERN)]);
+
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<Lease>("/srv/{registered}/leader", "getLeader", "The host that leads a service, and its lease")
-        .path_parameters(&[SERVICE])
+        .path_parameters(&[LOCK])
         .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION])
         .handled_by(|request| Box::pin(leader(request))),
     Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
-        .path_parameters(&[SERVICE])
+        .path_parameters(&[LOCK])
         .parameters(&[REGION, WAIT])
         .entry_json::<LeaseBody>()
         .answers_from_results()
         .handled(&WithQuery(|request, query| Box::pin(lead(request, query)))),
     delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
-        .path_parameters(&[SERVICE])
+        .path_parameters(&[LOCK])
         .parameters(&[REGION, IF_MATCH])
         .handled_by(|request| Box::pin(resign(request))),
 ];
+
+fn lock_name(request: &RequestContext) -> Result<LockName, ApiError> {
+    LockName::new(request.path_parameter(0)).map_err(bad_path)
+}
 
 /// The object of a lease, as clients get it.
 fn answer(lease: &Record) -> JsonObject {
@@ -64,7 +74,7 @@ fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
 }
 
 async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
-    let service = name(request, 0)?;
+    let service = lock_name(request)?;
     let lease = leases(request)?.record(&service.lease_key()).await?;
     let lease = lease.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, format!("no host leads the service {service}")))?;
     Ok(respond(&answer(&lease), lease.revision))
@@ -78,7 +88,7 @@ route_query! {
 
 /// Acquires or renews the lease.
 async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, ApiError> {
-    let (registry, service) = (leases(request)?, name(request, 0)?);
+    let (registry, service) = (leases(request)?, lock_name(request)?);
     let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
     let host = EntryName::new(&host).map_err(bad_body)?;
     let lifetime = query.lifetime.max(MIN_LIFETIME);
@@ -96,7 +106,9 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
             Revision(token)
         }
         None => {
-            registry.prepare_lease(&service).await?;
+            if let Some(registered) = service.service() {
+                registry.prepare_lease(&registered).await?;
+            }
             let token = registry.acquire_when_free(&service, &host, lifetime_ms).await?;
             // The request may be repeated, and the lease of the first attempt may have ended since.
             if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
@@ -120,7 +132,7 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
 
 impl RegistryAccess<'_> {
     /// Like [`RegistryAccess::acquire`], again after each change of the lease while the client waits.
-    async fn acquire_when_free(&self, service: &EntryName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
+    async fn acquire_when_free(&self, service: &LockName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
         let waiting = Waiting::start(self.request, async { true }).await?;
         let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
         loop {
@@ -143,18 +155,19 @@ impl RegistryAccess<'_> {
     }
 
     /// Writes a lease if there is none. Returns its token.
-    async fn acquire(&self, service: &EntryName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
+    async fn acquire(&self, service: &LockName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
         let body = serde_json::to_vec(&serde_json::json!({ "name": host.as_str() })).expect("a string");
         let record =
             NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(service.lease_key(), body.into()) };
         match self.write(vec![record]).await {
             Ok(written) => written.ok_or_else(not_written),
             Err(error) if error.kind == ApiErrorKind::Changed => {
-                let leader = self.leader(service).await.ok().flatten().unwrap_or_else(|| "another host".to_owned());
+                let leader = self.leader(&service.lease_key()).await.ok().flatten().unwrap_or_else(|| "another host".to_owned());
                 let region = &self.request.options.region;
                 let region = if region.is_global() { String::new() } else { format!("&region={region}") };
+                let path: &str = &routes::lease(service);
                 let detail = format!(
-                    "{leader} leads the service {service}; wait for a change with GET /srv/{service}/leader?after=TOKEN&wait=1m{region}, or \
+                    "{leader} leads the service {service}; wait for a change with GET {path}?after=TOKEN&wait=1m{region}, or \
                      send the token to renew your own lease"
                 );
                 Err(ApiError { kind: ApiErrorKind::Conflict, detail, ..error })
@@ -163,7 +176,7 @@ impl RegistryAccess<'_> {
         }
     }
 
-    async fn renew(&self, service: &EntryName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
+    async fn renew(&self, service: &LockName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
         let command = requests::Renew { stream: self.table.clone(), subject: service.lease_key(), revision: token, lifetime_ms };
         match self.region.propose(command).await {
             Err(error) if matches!(error.kind, ApiErrorKind::Changed | ApiErrorKind::NotFound) => {
@@ -177,7 +190,7 @@ impl RegistryAccess<'_> {
 
 /// Ends the lease early.
 async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
-    let service = name(request, 0)?;
+    let service = lock_name(request)?;
     let token = request.expected.filter(|token| *token > Revision(0) && *token != Revision::ANY);
     let token = token.ok_or_else(|| {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")

@@ -78,7 +78,7 @@ impl RegistryAccess<'_> {
     /// The rule for an entry that was just written. The write counts even if these requests fail.
     pub(super) async fn master_after_write(&self, path: &EntryPath) -> Master {
         let EntryPath::Host { service, .. } = path else { return Master::AsSent };
-        let Ok(Some(leader)) = self.leader(service).await else { return Master::AsSent };
+        let Ok(Some(leader)) = self.leader(&service.lease_key()).await else { return Master::AsSent };
         // The service may have had no host when the lease began. If this fails, the next registration repeats it.
         let _ = self.mark(service).await;
         Master::Holder(Some(leader))

@@ -110,9 +110,9 @@ impl<'a> RegistryAccess<'a> {
         self.request.stale_since.get().is_some()
     }
 
-    /// The host that leads a service.
-    async fn leader(&self, service: &EntryName) -> Result<Option<String>, ApiError> {
-        let lease = self.newest(&service.lease_key()).await?;
+    /// The host that has the lease with this key.
+    async fn leader(&self, key: &Subject) -> Result<Option<String>, ApiError> {
+        let lease = self.newest(key).await?;
         Ok(lease.filter(|_| !self.is_stale()).and_then(|lease| holder(&lease)))
     }
 
