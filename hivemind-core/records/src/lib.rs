@@ -65,6 +65,7 @@ pub mod internal {
     pub use crate::repair::digest_exchange::SnapshotSource;
     pub use crate::repair::digester::Digester;
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
+    pub use crate::request::transaction::Fence;
     pub use crate::request::{
         Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry, Readiness, Refusal, Reply, Request, Rules,
         Written, wire,

@@ -143,6 +143,15 @@ pub enum ClientError {
     /// The HTTP API has no route for this request. Nothing was changed.
     #[error("the HTTP API does not have this request; send it through an embedded node")]
     NeedsNode,
+    /// A transaction requires a lock that has ended. Nothing was changed, and a repetition fails too.
+    #[error("the lock {name} is not held with the token {token} in this region, so nothing was changed; stop the work that needs it")]
+    #[non_exhaustive]
+    LockLost {
+        /// The name of the lock.
+        name: String,
+        /// The fencing token in the transaction.
+        token: u64,
+    },
 }
 
 impl ClientError {
@@ -172,7 +181,7 @@ impl ClientError {
             ClientError::OutcomeUnknown | ClientError::AnswerForgotten => ApiErrorKind::OutcomeUnknown,
             ClientError::Invalid { .. } | ClientError::NeedsNode => ApiErrorKind::BadRequest,
             ClientError::StepFailed { .. } => ApiErrorKind::Changed,
-            ClientError::LockHeld { .. } => ApiErrorKind::Conflict,
+            ClientError::LockHeld { .. } | ClientError::LockLost { .. } => ApiErrorKind::Conflict,
             // Waiting does not help, so this must not look like a missing quorum.
             ClientError::OnOtherShip { .. } => ApiErrorKind::Conflict,
             ClientError::Unreachable { .. } => ApiErrorKind::Unavailable,

@@ -6,6 +6,7 @@ pub use hivemind_records::internal::{
 };
 
 pub use crate::error::Refused;
+pub use crate::fenced_transaction::FencedTransaction;
 pub use crate::lock::resume_lock_request;
 pub use crate::node_client::{ApiResponse, NodeClient, SendError};
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};

@@ -37,9 +37,7 @@ impl KeyClient<'_> {
     pub async fn transact(&self, transaction: Transaction, consistency: Consistency) -> Result<Outcome, ClientError> {
         if !transaction.only_reads() {
             let outcome = self.propose(requests::Transact { transaction, author: Arc::clone(self.region.author()) }).await?;
-            // A part must not pass for the whole answer.
-            let is_whole = outcome.returned.iter().all(|returned| returned.entry.is_some());
-            return if is_whole { Ok(outcome) } else { Err(ClientError::AnswerForgotten) };
+            return whole(outcome);
         }
         self.read(requests::ReadTransaction { transaction }, consistency).await
     }
@@ -133,4 +131,10 @@ impl KeyClient<'_> {
     pub async fn end_session(&self, id: SessionId) -> Result<(), ClientError> {
         self.change_session(SessionCommand::End(vec![id])).await
     }
+}
+
+/// Refuses an outcome that lacks values, because a part must not pass for the whole answer.
+pub(crate) fn whole(outcome: Outcome) -> Result<Outcome, ClientError> {
+    let is_whole = outcome.returned.iter().all(|returned| returned.entry.is_some());
+    if is_whole { Ok(outcome) } else { Err(ClientError::AnswerForgotten) }
 }

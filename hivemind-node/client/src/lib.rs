@@ -7,6 +7,7 @@ mod consumer_reader;
 mod endpoint;
 mod error;
 mod failover;
+mod fenced_transaction;
 mod http_client;
 mod http_records;
 #[doc(hidden)]

@@ -194,7 +194,8 @@ impl IntoFuture for LockRequest {
 /// machine decides that, so it needs no answer from the cluster.
 ///
 /// A program can be paused right after it has checked the lock, and continue when another one has it. **Only fencing protects then**: give
-/// [the token](Lock::token) to the storage, and let that refuse all tokens below the highest one that it has seen.
+/// [the token](Lock::token) to the storage, and let that refuse all tokens below the highest one that it has seen. For the keys of this
+/// region, [`Transaction::check_lock`](crate::Transaction::check_lock) does that.
 #[derive(Debug)]
 #[must_use = "dropping it releases the lock"]
 pub struct Lock {

@@ -7,10 +7,12 @@ use data_encoding::BASE64;
 use hivemind_api::model::{ApiErrorKind, Content, KeyEntries, StepBody, TransactionBody};
 use serde::Serialize;
 
+use crate::fenced_transaction::{FencedTransaction, LockStep};
 use crate::http_client::parse;
 use crate::http_records::{check_sizes, record};
 use crate::keys::to_json;
-use crate::later::{self, Condition, Outcome, Step, Value};
+use crate::later::{Condition, Step, Value};
+use crate::lock_table::lock_name;
 use crate::{ClientError, Consistency, HttpClient, Record, RegionClient, Revision, Session, Subject, routes};
 
 /// Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is written.
@@ -18,7 +20,7 @@ use crate::{ClientError, Consistency, HttpClient, Record, RegionClient, Revision
 #[must_use = "a transaction runs only with `commit`"]
 pub struct Transaction {
     client: RegionClient,
-    steps: Vec<(String, Step)>,
+    steps: FencedTransaction,
     /// The first invalid argument.
     error: Option<ClientError>,
 }
@@ -39,7 +41,7 @@ impl RegionClient {
     /// # }
     /// ```
     pub fn transaction(&self) -> Transaction {
-        Transaction { client: self.clone(), steps: Vec::new(), error: None }
+        Transaction { client: self.clone(), steps: FencedTransaction::new(self.table()), error: None }
     }
 }
 
@@ -48,7 +50,7 @@ impl Transaction {
         if !matches!(step, Step::List | Step::DeleteAll) {
             self.error = self.error.or(Subject::key(key).err().map(ClientError::from));
         }
-        self.steps.push((key.to_owned(), step));
+        self.steps.keys.steps.push((key.to_owned(), step));
         self
     }
 
@@ -70,6 +72,16 @@ impl Transaction {
     /// Fails unless the session holds a key.
     pub fn check_holder(self, key: &str, session: &Session) -> Self {
         self.step(key, Step::Check(Condition::Holder(Some(session.id()))))
+    }
+
+    /// Fails with [`ClientError::LockLost`] unless a lock of this region is held with this [token](crate::Lock::token). So a former holder
+    /// cannot write, however long it was paused. The cluster needs the feature `v0-1-3`.
+    pub fn check_lock(mut self, name: &str, token: u64) -> Self {
+        match lock_name(name) {
+            Ok(name) => self.steps.check_lock(name, Revision(token)),
+            Err(error) => self.error = self.error.or(Some(error)),
+        }
+        self
     }
 
     /// Sets a key. If it has this value already, it keeps its revision.
@@ -108,31 +120,20 @@ impl Transaction {
     /// Runs the steps. Returns their keys in order, except those that are deleted or missing. Only `get` and `list` return values.
     ///
     /// # Errors
-    /// [`ClientError::StepFailed`], and the other [errors](ClientError) of a request.
+    /// [`ClientError::StepFailed`], [`ClientError::LockLost`], and the other [errors](ClientError) of a request.
     pub async fn commit(self) -> Result<Vec<Arc<Record>>, ClientError> {
         let Transaction { client, steps, error } = self;
         if let Some(error) = error {
             return Err(error);
         }
-        let transaction = later::Transaction { table: client.table(), steps, returns_keys: true };
         if let Some(http) = client.http() {
-            return Box::pin(commit_over_http(&client, http, &transaction)).await;
+            return Box::pin(commit_over_http(&client, http, &steps)).await;
         }
-        let outcome = client.key_client()?.transact(transaction.clone(), Consistency::Latest).await?;
-        if let Some(error) = ClientError::of_outcome(&transaction, &outcome) {
+        let outcome = steps.run(&client.key_client()?, Consistency::Latest).await?;
+        if let Some(error) = steps.failure(&outcome) {
             return Err(error);
         }
         Ok(outcome.returned.into_iter().filter_map(|returned| Some(returned.entry?.record)).collect())
-    }
-}
-
-impl ClientError {
-    /// The error for the first step of a transaction that has failed.
-    pub fn of_outcome(transaction: &later::Transaction, outcome: &Outcome) -> Option<Self> {
-        let (step, failure) = outcome.failures.first()?;
-        let step = usize::from(*step);
-        let key = transaction.steps.get(step).map(|(key, _)| key.clone()).unwrap_or_default();
-        Some(ClientError::StepFailed { key, reason: format!("step {} fails, so nothing was changed: {failure}", step + 1) })
     }
 }
 
@@ -143,14 +144,23 @@ fn value(body: Bytes) -> Value {
 async fn commit_over_http(
     client: &RegionClient,
     http: &HttpClient,
-    transaction: &later::Transaction,
+    FencedTransaction { keys, locks }: &FencedTransaction,
 ) -> Result<Vec<Arc<Record>>, ClientError> {
-    check_sizes(transaction.steps.iter().filter_map(|(_, step)| body_of(step)))?;
-    let body = TransactionBody { steps: transaction.steps.iter().map(|(key, step)| step_json(key, step)).collect() };
-    let request = routes::transactions(&transaction.table).in_region(&client.region).post().json(&body);
+    check_sizes(keys.steps.iter().filter_map(|(_, step)| body_of(step)))?;
+    let mut steps: Vec<StepBody> = keys.steps.iter().map(|(key, step)| step_json(key, step)).collect();
+    for LockStep { place, name, token } in locks {
+        let step = StepBody { action: "check_lock".to_owned(), key: name.to_string(), revision: Some(token.0), ..StepBody::default() };
+        steps.insert(*place, step);
+    }
+    let request = routes::transactions(&keys.table).in_region(&client.region).post().json(&TransactionBody { steps });
     match http.send_until_decided_if_safe(&request.idempotency_key(client.batches.next())).await {
         Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::Changed) => {
             Err(ClientError::StepFailed { key: problem.subject.unwrap_or_default(), reason: problem.detail })
+        }
+        Err(ClientError::Rejected(problem)) => {
+            let is_named = |lock: &&LockStep| problem.subject.as_deref() == Some(lock.name.as_str()) && problem.revision == Some(lock.token.0);
+            let lost = locks.iter().find(is_named);
+            Err(lost.map_or(ClientError::Rejected(problem), LockStep::lost))
         }
         response => parse::<KeyEntries>(&response?)?.records.into_iter().map(|entry| record(entry.record)).collect(),
     }

@@ -152,6 +152,10 @@ impl<'a> Admission<'a> {
                 check_author(author, transaction.table.as_str(), access)?;
                 if transaction.adds_data() { self.room.check(Some(&transaction.table)) } else { Ok(()) }
             }
+            Operation::TransactFenced { fences, transaction, author } => {
+                transaction::check_fence_access(streams, fences, access).map_err(denied)?;
+                self.admit(&Operation::Transact { transaction: transaction.clone(), author: author.clone() })
+            }
             // Runs have limits of their own, and may be needed to free a disk.
             Operation::Runs { command } => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
             Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {

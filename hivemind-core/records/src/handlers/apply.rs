@@ -73,6 +73,12 @@ impl Applier<'_> {
                 let outcome = transaction::apply(self.data, &transaction, &author, now)?;
                 return Ok(self.keep_outcome(&transaction.table, outcome, now));
             }
+            Operation::TransactFenced { fences, transaction, author } => {
+                for fence in &fences {
+                    transaction::check_fence(&self.data.streams, fence)?;
+                }
+                return self.decide(Operation::Transact { transaction, author }, now);
+            }
             Operation::Purge { stream, key, author } => {
                 let count = self.data.streams.change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
                 self.data.finish_writes(&stream, last)?;

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::grants::Right;
 
 use crate::model::{Attributes, Entry, MAX_ANSWER_BYTES, NewRecord, PROTECTED, Record, Revision, StreamName, Subject};
 use crate::request::Refusal;
 use crate::request::access::Access;
 use crate::request::error::{Fault, shown};
-use crate::request::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction};
+use crate::request::transaction::{Condition, Failure, Fence, MAX_STEPS, Outcome, Returned, Step, Transaction};
 use crate::state::data::RegionData;
 use crate::state::sessions::Sessions;
 use crate::storage::{FileError, ReadError};
@@ -207,6 +208,28 @@ pub(crate) fn check_access(streams: &StreamMap, transaction: &Transaction, acces
     for (text, step) in &transaction.steps {
         let rights = streams.rights_for_key(access, step.right(), &transaction.table, text)?;
         if matches!(step, Step::List | Step::DeleteAll) { rights.check_prefix(text)? } else { rights.check(text)? }
+    }
+    Ok(())
+}
+
+/// A refusal tells the revision of a lock, so the sender must be allowed to read it.
+pub(crate) fn check_fence_access(streams: &StreamMap, fences: &[Fence], access: &Access<'_>) -> Result<(), Refusal> {
+    Refusal::at_most("locks in a transaction", fences.len(), MAX_STEPS)?;
+    for Fence { table, key, .. } in fences {
+        streams.rights_for_key(access, Right::Read, table, key.as_str())?.check(key.as_str())?;
+    }
+    Ok(())
+}
+
+/// Refuses a transaction whose lock has ended. Like a condition, it needs only the index.
+pub(crate) fn check_fence(streams: &StreamMap, fence: &Fence) -> Result<(), Fault> {
+    let mut found = None;
+    if let Some(table) = streams.get(&fence.table) {
+        table.require_table("locks")?;
+        found = table.indexed(&fence.key)?.map(|lease| lease.revision);
+    }
+    if found != Some(fence.token) {
+        return Err(Refusal::Conflict { subject: fence.key.clone(), found: found.unwrap_or_default() }.into());
     }
     Ok(())
 }

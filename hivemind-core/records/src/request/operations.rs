@@ -13,14 +13,14 @@ use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
 use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
-use super::features::{CLOCK_JUMPS, NONE, PACED, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
+use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
 use super::retry::{RequestKey, RequestStep};
 use super::runs::RunCommand;
 use super::session::SessionCommand;
-use super::transaction::{Outcome, Transaction};
+use super::transaction::{Fence, Outcome, Transaction};
 use crate::model::clock_jumps::KnownDate;
 use crate::model::{
     ConsumerConfig, Entry, NewRecord, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName,
@@ -82,6 +82,11 @@ requests! {
     /// Runs a transaction that writes.
     Transact { transaction: Transaction, author: Arc<str> } -> Outcome {
         wire: released, features: SESSIONS, right: OwnRules, retry: AtMostOnce
+    }
+
+    /// Like [`Transact`], if all these locks are held. Otherwise the refusal is a conflict with the key of a lock.
+    TransactFenced { fences: Vec<Fence>, transaction: Transaction, author: Arc<str> } -> Outcome {
+        wire: 10, features: FENCES, right: OwnRules, retry: AtMostOnce
     }
 
     /// Deletes a key, and removes some of its former values. The reply counts these, and is `None` if none was left.
@@ -223,6 +228,9 @@ impl Operation {
                 change(revision)
             }
             Operation::Transact { transaction, .. } => transaction.revisions_mut().for_each(change),
+            Operation::TransactFenced { fences, transaction, .. } => {
+                fences.iter_mut().map(|fence| &mut fence.token).chain(transaction.revisions_mut()).for_each(change)
+            }
             Operation::Once { operation, .. } => operation.change_revisions(change),
             _ => {}
         }

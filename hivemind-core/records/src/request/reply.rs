@@ -85,6 +85,8 @@ impl Reply {
             Reply::Encoded(bytes) => codec::decode::<T, MAX_REPLY_BYTES>(&bytes).ok(),
             // Its type is `()`, which has no bytes.
             Reply::Done => codec::decode::<T, MAX_REPLY_BYTES>(&[]).ok(),
+            // All transactions have this shape, because the voter that sends the reply adds the values.
+            Reply::Transacted { outcome, .. } => Reply::Encoded(codec::encode(&outcome)).decode(),
             _ => None,
         }
     }

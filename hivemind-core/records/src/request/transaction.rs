@@ -5,7 +5,7 @@ use hivemind_types::wire::grants::Right;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::model::{Entry, Revision, SessionId, StreamName};
+use crate::model::{Entry, Revision, SessionId, StreamName, Subject};
 
 /// The maximum number of steps in a transaction.
 pub const MAX_STEPS: usize = 128;
@@ -19,6 +19,17 @@ pub struct Transaction {
     pub steps: Vec<(String, Step)>,
     /// Whether the outcome has the keys of the steps. A plain write is faster without them.
     pub returns_keys: bool,
+}
+
+/// A lock that a transaction requires. Its key can be in another table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fence {
+    /// The table that has the lease.
+    pub table: StreamName,
+    /// The key of the lease.
+    pub key: Subject,
+    /// The revision that this key must have. A renewal keeps it, and each later holder has a higher one.
+    pub token: Revision,
 }
 
 /// One step of a transaction. All but deletions return their keys; only the two reads return values.

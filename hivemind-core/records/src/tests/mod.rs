@@ -6,6 +6,7 @@ mod clock_jumps;
 mod consumers;
 mod digests;
 mod effects;
+mod fences;
 mod files;
 mod history;
 mod long_keys;

@@ -58,9 +58,9 @@ pub struct TransactionBody {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StepBody {
-    /// `get`, `list`, `check`, `set`, `acquire`, `release`, `delete` or `delete_all`.
+    /// `get`, `list`, `check`, `check_lock`, `set`, `acquire`, `release`, `delete` or `delete_all`.
     pub action: String,
-    /// The key. For `list` and `delete_all`: the text with which the keys start.
+    /// The key. For `list` and `delete_all`: the text with which the keys start. For `check_lock`: the name of the lock.
     pub key: String,
     /// What `set`, `acquire` and `release` write. They need it.
     pub value: Option<Content>,
@@ -68,7 +68,7 @@ pub struct StepBody {
     #[schemars(range(max = u64::MAX))]
     #[serde(default, deserialize_with = "optional_integer")]
     pub flags: Option<u64>,
-    /// For `check`, `set` and `delete`: the revision that the key must have. 0: it must not exist.
+    /// For `check`, `set` and `delete`: the revision that the key must have. 0: it must not exist. For `check_lock`: the token.
     #[schemars(range(max = u64::MAX))]
     #[serde(default, deserialize_with = "optional_integer")]
     pub revision: Option<u64>,

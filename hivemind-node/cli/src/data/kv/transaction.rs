@@ -20,6 +20,7 @@ Actions, and their fields besides `key`:
   delete                  the same, but optional
   set                     like delete, and value and flags
   acquire, release        session, value and flags
+  check_lock              revision: the fencing token. The key is the name of the lock
 
 Example:
   hivemind kv transaction steps.json"#;
@@ -32,6 +33,8 @@ impl Table {
         for step in &mut steps {
             step.key = match step.action.as_str() {
                 "list" | "delete_all" => self.checked_prefix(&step.key, printer).await,
+                // The name of a lock is not a key of this table.
+                "check_lock" => continue,
                 _ => self.key_to_write(&step.key).await?,
             };
         }

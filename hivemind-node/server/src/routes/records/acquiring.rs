@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_client::internal::FencedTransaction;
 use hivemind_client::later::{Condition, EntryQuery, Failure, Outcome, Step, Transaction, Value};
 use hivemind_client::{ClientError, KeyClient, Revision, SubjectFilter};
 use tokio::time::sleep;
@@ -13,10 +14,10 @@ use crate::api_error::ApiError;
 const DELAY_POLL: Duration = Duration::from_millis(500);
 
 /// The outcome of the last attempt. Without the parameter `wait`, that is the first one.
-pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, transaction: &Transaction) -> Result<Outcome, ApiError> {
-    let run = |transaction| region.in_time(keys.transact(transaction, region.consistency()), ClientError::OutcomeUnknown);
+pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fenced: &FencedTransaction) -> Result<Outcome, ApiError> {
+    let transaction = &fenced.keys;
     let waiting = Waiting::start(region.request, async { true }).await?;
-    let mut outcome = run(transaction.clone()).await?;
+    let mut outcome = run(region, keys, fenced).await?;
     while !region.request.options.wait.is_zero()
         && let Some(key) = taken_key(transaction, &outcome)
     {
@@ -25,7 +26,12 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, tr
         if !continues && region.client.retry().is_none() {
             break;
         }
-        let next = run(if continues { transaction.clone() } else { last_attempt(transaction, key) }).await?;
+        // The last attempt keeps the locks, because the region counts the attempts of each kind of operation.
+        let mut attempt = fenced.clone();
+        if !continues {
+            attempt.keys = last_attempt(transaction, key);
+        }
+        let next = run(region, keys, &attempt).await?;
         // The failure of a last attempt means nothing to the client.
         let may_be_last = !continues || region.client.was_repeated();
         if may_be_last && matches!(next.failures[..], [(0, Failure::Missing | Failure::Revision(_))]) {
@@ -34,6 +40,10 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, tr
         outcome = next;
     }
     Ok(outcome)
+}
+
+async fn run(region: &RegionAccess<'_>, keys: &KeyClient<'_>, attempt: &FencedTransaction) -> Result<Outcome, ApiError> {
+    region.in_time(attempt.run(keys, region.consistency()), ClientError::OutcomeUnknown).await
 }
 
 /// The key for which a transaction can wait: its first failure is that it cannot acquire it yet.

@@ -341,6 +341,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
         return conflict;
     }
     match error {
+        ClientError::LockLost { name, token, .. } => ApiError { subject: Some(name), revision: Some(token), ..converted },
         ClientError::StepFailed { key, .. } => ApiError { subject: Some(key), ..converted },
         ClientError::Unavailable | ClientError::Busy => converted.retry_after(1),
         _ => converted,

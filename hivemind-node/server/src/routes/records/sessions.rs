@@ -3,13 +3,15 @@
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hivemind_api::internal::LockName;
 use hivemind_api::model::{
     ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, Permitted, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
 };
 use hivemind_client::KeyClient;
-use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Transaction, Value};
+use hivemind_client::internal::FencedTransaction;
+use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Value};
 use hivemind_client::{ClientError, NodeSide as _, Revision, StreamName, Subject};
-use hivemind_core::wire::feature::SESSIONS;
+use hivemind_core::wire::feature::{SESSIONS, V0_1_3};
 
 use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, acquiring, api_error, record_json, retries};
@@ -191,16 +193,32 @@ fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) 
     Ok(Subject::key(&key).map(|_| (key, step))?)
 }
 
+fn add_step(transaction: &mut FencedTransaction, step: StepBody) -> Result<(), Box<dyn std::error::Error>> {
+    if step.action != "check_lock" {
+        transaction.keys.steps.push(step_of(step)?);
+        return Ok(());
+    }
+    let StepBody { key, revision: Some(token), value: None, flags: None, session: None, .. } = step else {
+        return Err("it needs the name of the lock as `key`, its token as `revision`, and no other field".into());
+    };
+    transaction.check_lock(LockName::new(&key)?, Revision(token));
+    Ok(())
+}
+
 async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let ((keys, region), TransactionBody { steps }) = (clients(request)?, request.body()?);
-    let failed = |kind, at: usize, reason: String| ApiError::new(kind, format!("step {} fails, so nothing was changed: {reason}", at + 1));
-    let steps = steps
-        .into_iter()
-        .enumerate()
-        .map(|(at, step)| step_of(step).map_err(|error| failed(ApiErrorKind::Conflict, at, error.to_string())));
-    let transaction = Transaction { table: query.table.clone(), steps: steps.collect::<Result<_, _>>()?, returns_keys: true };
+    let mut transaction = FencedTransaction::new(query.table.clone());
+    for (place, step) in steps.into_iter().enumerate() {
+        // Programs repeat a transaction after a conflict, so an invalid step must not look like one.
+        if let Err(reason) = add_step(&mut transaction, step) {
+            return Err(ApiError::new(ApiErrorKind::BadRequest, format!("step {} is invalid, so nothing was changed: {reason}", place + 1)));
+        }
+    }
+    if transaction.has_locks() {
+        request.require_feature(V0_1_3, "the action `check_lock`")?;
+    }
     let outcome = acquiring::transact(&region, &keys, &transaction).await?;
-    if let Some(error) = ClientError::of_outcome(&transaction, &outcome) {
+    if let Some(error) = transaction.failure(&outcome) {
         return Err(api_error(error));
     }
     let revision = outcome.returned.iter().map(|returned| returned.revision.0).max().unwrap_or(0);
