@@ -188,6 +188,16 @@ impl ConsumerReader {
         Ok((readiness.has_records, readiness.next))
     }
 
+    /// Waits until a fetch is useful. It takes no record, so it is cancel safe.
+    pub(crate) async fn wait(&mut self) -> Result<(), ClientError> {
+        debug_assert!(self.settled.is_empty(), "a request with results does not wait");
+        if let Access::Http(http) = &self.client.access {
+            return self.fetch_over_http(&http.clone(), 0, true).await.map(drop);
+        }
+        while !self.ready().await? {}
+        Ok(())
+    }
+
     /// Waits for the next records, at most `max`. Each must be settled before the consumer's timeout, otherwise another reader gets it. If this
     /// future is dropped, records that it got are delivered again after the timeout.
     ///

@@ -33,6 +33,7 @@ mod services;
 mod session;
 mod shared_reads;
 mod socket_owner;
+mod stop;
 mod transaction;
 mod watch_cursor;
 mod watcher;
@@ -65,7 +66,7 @@ pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 pub use self::key_client::KeyClient;
 pub use self::key_pages::{KeyPages, RecordSelection};
 pub use self::keys::KeyValue;
-pub use self::lock::{Lock, LockRequest};
+pub use self::lock::{Leadership, Lock, LockRequest};
 pub use self::node_access::{BoxFuture, NodeSide};
 pub use self::released::{Answered, Changed, NodeAccess};
 pub use self::renewals::Lost;
@@ -106,7 +107,7 @@ pub enum Consistency {
 /// |---|---|
 /// | keys | [`get`](Self::get), [`put`](Self::put), [`get_json`](Self::get_json), [`put_json`](Self::put_json), [`delete`](Self::delete), [`list`](Self::list), [`watch_keys`](Self::watch_keys), [`transaction`](Self::transaction) |
 /// | one at a time | [`lock`](Self::lock), [`leader`](Self::leader), [`session`](Self::session) |
-/// | streams | [`create_stream`](Self::create_stream), [`append`](Self::append), [`queue`](Self::queue), [`watch`](Self::watch), [`consume`](Self::consume) |
+/// | streams | [`create_stream`](Self::create_stream), [`append`](Self::append), [`queue`](Self::queue), [`watch`](Self::watch), [`consume`](Self::consume), [`consume_until`](Self::consume_until) |
 /// | services | [`register`](Self::register), [`instances`](Self::instances) |
 ///
 /// These methods repeat a change whose answer is lost, and it has its effect at most once.

@@ -1,5 +1,6 @@
 //! Locks, and the election of a leader with one.
 
+use std::future::pending;
 use std::time::Duration;
 
 use hivemind_api::registry::EntryName;
@@ -7,6 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::lock_table::{Contender, Holder, entry_name, lock_name};
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
+use crate::stop::Stop;
 use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient};
 
 /// A contender asks again after this time, because the node at which it waits may be cut off.
@@ -54,7 +56,7 @@ impl RegionClient {
 
 /// The options of a lock. Await it to get the [`Lock`].
 ///
-/// If that future is dropped while a request is on its way, the lock can stay taken for its lifetime. [`LockRequest::wait`] avoids that.
+/// If that future is dropped while a request is on its way, a task releases the lock that this request gets.
 #[derive(Clone, Debug)]
 #[must_use = "the lock is acquired only with `.await`"]
 pub struct LockRequest {
@@ -98,11 +100,46 @@ impl LockRequest {
     /// # Errors
     /// [`ClientError`] if it cannot get the lock, for example without the grant.
     pub async fn lead<F: Future>(self, mut work: impl FnMut(u64) -> F) -> Result<F::Output, ClientError> {
+        let output = self.lead_until(pending::<()>(), move |leadership| work(leadership.token())).await?;
+        Ok(output.expect("a leader without a stop ends only with its work"))
+    }
+
+    /// Like [`lead`](Self::lead), and stops in order when `stop` completes. The work is not cancelled: it [learns of the
+    /// stop](Leadership::stopping), and keeps the lock until it has ended. Then another program leads at once. Returns `None` if the stop
+    /// finds this program without the lock. Stop an embedded node only after this has returned.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, Leadership, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// # async fn schedule_next_job(_fencing_token: u64) {}
+    /// let work = async |leadership: Leadership| {
+    ///     while !leadership.is_stopping() {
+    ///         schedule_next_job(leadership.token()).await;
+    ///     }
+    /// };
+    /// region.lock("scheduler").lead_until(tokio::signal::ctrl_c(), work).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// Those of `lead`.
+    pub async fn lead_until<F: Future>(
+        self,
+        stop: impl Future,
+        work: impl FnMut(Leadership) -> F,
+    ) -> Result<Option<F::Output>, ClientError> {
+        Stop::on(stop, move |stop| self.lead_repeatedly(stop, work)).await
+    }
+
+    async fn lead_repeatedly<F: Future>(self, stop: Stop, mut work: impl FnMut(Leadership) -> F) -> Result<Option<F::Output>, ClientError> {
         let mut has_led = false;
-        loop {
-            let lock = Box::pin(self.acquire(has_led, None)).await?;
+        while let Some(lock) = Box::pin(self.acquire_until(&stop, has_led, None)).await? {
+            if stop.is_requested() {
+                return lock.release().await.map(|()| None);
+            }
             has_led = true;
-            let mut work = Box::pin(work(lock.token()));
+            let mut work = Box::pin(work(Leadership { token: lock.token(), stop: stop.clone() }));
             // After a pause, the work can wake before the timer of the loss.
             let while_held = std::future::poll_fn(|context| match lock.is_held() {
                 true => work.as_mut().poll(context).map(Some),
@@ -115,22 +152,28 @@ impl LockRequest {
             drop(work);
             // Otherwise it ends after its lifetime.
             let _ = lock.release().await;
-            if let Some(output) = output {
+            if output.is_some() {
                 return Ok(output);
             }
         }
+        Ok(None)
     }
 
-    /// `last_doubt`: when the last attempt of unknown outcome has ended.
-    async fn acquire(&self, mut has_answered: bool, mut last_doubt: Option<Instant>) -> Result<Lock, ClientError> {
+    async fn acquire(&self, has_answered: bool, last_doubt: Option<Instant>) -> Result<Lock, ClientError> {
+        let acquire = |stop: Stop| async move { Box::pin(self.acquire_until(&stop, has_answered, last_doubt)).await };
+        Ok(Stop::on(pending::<()>(), acquire).await?.expect("only a stop ends the wait without a result"))
+    }
+
+    /// `last_doubt`: when the last attempt of unknown outcome has ended. Returns `None` after the stop.
+    async fn acquire_until(&self, stop: &Stop, mut has_answered: bool, mut last_doubt: Option<Instant>) -> Result<Option<Lock>, ClientError> {
         check_ttl(self.ttl)?;
         let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
         let contender = Contender { client: self.client.clone(), name: lock_name(&self.name)?, holder, ttl: self.ttl };
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
-        loop {
-            match attempt(&contender, remaining).await {
-                Ok(Some(lock)) => return Ok(lock),
+        while !stop.is_requested() {
+            match attempt(&contender, stop, remaining).await {
+                Ok(Some(lock)) => return Ok(Some(lock)),
                 Ok(None) => {}
                 Err(error) if self.client.outlasts(&error, has_answered) && !remaining().is_zero() => {
                     if error.may_have_changed() {
@@ -144,6 +187,7 @@ impl LockRequest {
             }
             has_answered = true;
         }
+        Ok(None)
     }
 }
 
@@ -157,18 +201,33 @@ pub async fn resume_lock_request(request: LockRequest, first_error: &ClientError
 }
 
 /// Gets the lock, or waits until another attempt is useful.
-async fn attempt(contender: &Contender, remaining: impl Fn() -> Duration) -> Result<Option<Lock>, ClientError> {
-    let asked_at = now();
-    if let Some(token) = contender.try_acquire().await? {
-        let renewals = Renewals::start(Holder { contender: contender.clone(), token }, contender.ttl, asked_at).await?;
-        return Ok(Some(Lock { token: token.0, renewals }));
+async fn attempt(contender: &Contender, stop: &Stop, remaining: impl Fn() -> Duration) -> Result<Option<Lock>, ClientError> {
+    // A cancelled request could leave the lock taken for its lifetime.
+    // Not supervised: it ends with its request. If the caller is gone by then, the dropped lock releases itself.
+    let lock = tokio::spawn(take(contender.clone())).await.unwrap_or(Err(ClientError::OutcomeUnknown))?;
+    if lock.is_none() {
+        stop.interrupting(wait_for_holder(contender, remaining)).await.transpose()?;
     }
+    Ok(lock)
+}
+
+/// `None`: another program has the lock.
+async fn take(contender: Contender) -> Result<Option<Lock>, ClientError> {
+    let asked_at = now();
+    let ttl = contender.ttl;
+    let Some(token) = contender.try_acquire().await? else { return Ok(None) };
+    let renewals = Renewals::start(Holder { contender, token }, ttl, asked_at).await?;
+    Ok(Some(Lock { token: token.0, renewals }))
+}
+
+/// Waits until the lock may be free. It only reads, so it is cancel safe.
+async fn wait_for_holder(contender: &Contender, remaining: impl Fn() -> Duration) -> Result<(), ClientError> {
     let other = match contender.client.holder_of(&contender.name).await {
         // The node has just answered, so its address is right.
         Err(ClientError::Unreachable { .. }) => return Err(ClientError::Unavailable),
         other => other?,
     };
-    let Some((holder, known)) = other else { return Ok(None) };
+    let Some((holder, known)) = other else { return Ok(()) };
     if remaining().is_zero() {
         return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
     }
@@ -176,7 +235,7 @@ async fn attempt(contender: &Contender, remaining: impl Fn() -> Duration) -> Res
     if let Ok(Err(_)) = timeout(remaining().min(POLL), contender.changed_after(known)).await {
         sleep(RETRY_DELAY).await;
     }
-    Ok(None)
+    Ok(())
 }
 
 impl IntoFuture for LockRequest {
@@ -185,6 +244,30 @@ impl IntoFuture for LockRequest {
 
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move { self.acquire(false, None).await })
+    }
+}
+
+/// What the work of a leader knows. See [`LockRequest::lead_until`].
+#[derive(Clone, Debug)]
+pub struct Leadership {
+    token: u64,
+    stop: Stop,
+}
+
+impl Leadership {
+    /// The [fencing token](Lock::token).
+    pub fn token(&self) -> u64 {
+        self.token
+    }
+
+    /// Whether the program wants to stop. The work should finish its step, and return.
+    pub fn is_stopping(&self) -> bool {
+        self.stop.is_requested()
+    }
+
+    /// Waits until the program wants to stop. Cancel safe.
+    pub async fn stopping(&self) {
+        self.stop.requested().await;
     }
 }
 

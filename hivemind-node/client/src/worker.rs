@@ -1,18 +1,25 @@
 //! A worker: it calls a function for each record of a consumer, and settles the record by the result.
+//!
+//! A task talks to the region, and the caller runs the function. The task never waits for a record and takes it in the same request. A stop
+//! cancels only the wait, so the worker knows each record that it has, and can return it.
 
 use std::convert::Infallible;
 use std::fmt::Display;
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_records::internal::requests;
 use hivemind_supervisor::Backoff;
+use tokio::sync::mpsc;
 use tokio::time::sleep;
 
+use crate::retry_policy::Attempts;
 use crate::sending::Requests as _;
+use crate::stop::Stop;
 use crate::{
     ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record, RegionClient, Revision, Settlement,
-    StreamName, milliseconds,
+    StreamName, WRITE_REPETITION, milliseconds,
 };
 
 /// The time before a record is delivered again whose attempt with this number has failed: 1 s, and then twice as long, up to a minute.
@@ -37,7 +44,8 @@ impl RegionClient {
     /// cluster. Several workers can share a consumer. Each record reaches one of them at least once, in the order of its subject.
     ///
     /// `work` may take any time, but must not block its thread. If it fails, the record comes again [after a growing delay](retry_delay),
-    /// until the consumer lists it as failed. Drop the future to stop: the current record then comes again after the consumer's timeout.
+    /// until the consumer lists it as failed. If the future is dropped, a task returns the current record without the loss of an attempt.
+    /// [`consume_until`](Self::consume_until) finishes that record first.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -50,20 +58,58 @@ impl RegionClient {
     ///
     /// # Errors
     /// It returns only with a [`ClientError`] that waiting does not end, for example because the stream was deleted.
-    pub async fn consume<F, E>(&self, stream: &str, consumer: &str, mut work: impl FnMut(Job) -> F) -> Result<Infallible, ClientError>
+    pub async fn consume<F, E>(&self, stream: &str, consumer: &str, work: impl FnMut(Job) -> F) -> Result<Infallible, ClientError>
     where
         F: Future<Output = Result<(), E>>,
         E: Display,
     {
-        let mut worker = Box::pin(Worker::start(self, StreamName::new(stream)?, StreamName::new(consumer)?)).await?;
-        loop {
-            let job = Box::pin(worker.next()).await?;
-            let outcome = tokio::select! {
-                outcome = work(job.clone()) => outcome.map_err(|error| error.to_string()),
-                never = Box::pin(worker.keep(job.record.revision)) => match never {},
-            };
-            worker.settle(&job, outcome);
-        }
+        self.consume_until(stream, consumer, pending::<()>(), work).await?;
+        unreachable!("a worker without a stop ends only with an error")
+    }
+
+    /// Like [`consume`](Self::consume), and stops in order when `stop` completes: `work` finishes its record, and the region gets the result.
+    /// A record that was not begun goes back at once, and loses no attempt. Stop an embedded node only after this has returned.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// # async fn send_invoice(_order: &[u8]) -> std::io::Result<()> { Ok(()) }
+    /// let stop = tokio::signal::ctrl_c();
+    /// region.consume_until("orders", "billing", stop, async |job| send_invoice(&job.record.body).await).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// Those of `consume`, and the last error if the region does not confirm the last result for 15 s. That record may then come again.
+    pub async fn consume_until<F, E>(
+        &self,
+        stream: &str,
+        consumer: &str,
+        stop: impl Future,
+        mut work: impl FnMut(Job) -> F,
+    ) -> Result<(), ClientError>
+    where
+        F: Future<Output = Result<(), E>>,
+        E: Display,
+    {
+        let stream = StreamName::new(stream)?;
+        let consumer = StreamName::new(consumer)?;
+        Stop::on(stop, |stop| async move {
+            let Some(worker) = stop.interrupting(Box::pin(Worker::start(self, stream, consumer))).await.transpose()? else { return Ok(()) };
+            let (job_sender, mut jobs) = mpsc::channel(1);
+            let (results, result_receiver) = mpsc::channel(1);
+            // Not supervised: this call returns its error. It outlives a dropped call only to settle the last record.
+            let task = tokio::spawn(worker.run(stop.clone(), job_sender, result_receiver));
+            while let Some(job) = stop.interrupting(jobs.recv()).await.flatten() {
+                let attempt = Attempt { job: job.clone(), results: &results };
+                let outcome = work(job).await;
+                attempt.report(outcome.map_err(|error| error.to_string()));
+            }
+            drop(results);
+            task.await.unwrap_or(Err(ClientError::OutcomeUnknown))
+        })
+        .await
     }
 
     /// Gives records on the consumer's list of failed ones new attempts: those with these revisions, or else all. Returns their revisions.
@@ -104,14 +150,45 @@ impl RegionClient {
     }
 }
 
-struct Worker<'a> {
-    client: &'a RegionClient,
+/// A record on which the function of the program works.
+struct Attempt<'a> {
+    job: Job,
+    results: &'a mpsc::Sender<Settlement>,
+}
+
+impl Attempt<'_> {
+    fn report(&self, outcome: Result<(), String>) {
+        let Job { record, attempt, .. } = &self.job;
+        let settlement = match outcome {
+            Ok(()) => Settlement::Done,
+            Err(error) => {
+                tracing::warn!(revision = %record.revision, subject = %record.subject, attempt, error, "a worker could not process a record");
+                Settlement::Failed { retry_after_ms: milliseconds(retry_delay(*attempt)) }
+            }
+        };
+        // There is room, because the task waits for this result. If it has ended, the call reports that.
+        let _ = self.results.try_send(settlement);
+    }
+}
+
+impl Drop for Attempt<'_> {
+    fn drop(&mut self) {
+        // A panic must use up an attempt. Otherwise its record would end one worker after the other for ever.
+        if std::thread::panicking() {
+            self.report(Err("the function has panicked".to_owned()));
+        }
+    }
+}
+
+/// The task that takes, keeps and settles records.
+struct Worker {
+    client: RegionClient,
     reader: ConsumerReader,
     ack_timeout: Duration,
 }
 
-impl<'a> Worker<'a> {
-    async fn start(client: &'a RegionClient, stream: StreamName, consumer: StreamName) -> Result<Self, ClientError> {
+impl Worker {
+    async fn start(client: &RegionClient, stream: StreamName, consumer: StreamName) -> Result<Self, ClientError> {
         let mut has_answered = false;
         let config = loop {
             match client.consumer_config(&stream, &consumer).await {
@@ -120,20 +197,52 @@ impl<'a> Worker<'a> {
             }
             has_answered = true;
         };
-        Ok(Worker { client, reader: client.consumer(stream, consumer), ack_timeout: Duration::from_millis(config.ack_timeout_ms) })
+        // A record in a lost answer would use up an attempt, and wait for the timeout.
+        let client = RegionClient { is_patient: true, ..client.clone() };
+        Ok(Worker { reader: client.consumer(stream, consumer), client, ack_timeout: Duration::from_millis(config.ack_timeout_ms) })
     }
 
-    /// Sends the last result, and waits for a record.
-    async fn next(&mut self) -> Result<Job, ClientError> {
-        loop {
-            match self.reader.next(1).await {
-                Err(error) if self.client.outlasts(&error, true) => sleep(RETRY_DELAY).await,
-                records => {
-                    let (delivery, record) = records?.remove(0);
-                    return Ok(Job { record, attempt: delivery.attempt, follows_gap: self.reader.take_gap() });
+    async fn run(mut self, stop: Stop, jobs: mpsc::Sender<Job>, mut results: mpsc::Receiver<Settlement>) -> Result<(), ClientError> {
+        while !stop.is_requested() {
+            let job = match self.take_or_wait(&stop).await {
+                Err(error) if self.client.outlasts(&error, true) => {
+                    stop.interrupting(sleep(RETRY_DELAY)).await;
+                    continue;
                 }
-            }
+                job => job?,
+            };
+            let Some(job) = job else { continue };
+            let revision = job.record.revision;
+            // A caller that takes no further job also closes `results`.
+            let _ = jobs.try_send(job);
+            let result = tokio::select! {
+                result = results.recv() => result,
+                never = self.keep(revision) => match never {},
+            };
+            self.reader.settle(revision, result.unwrap_or(Settlement::Returned));
         }
+        self.send_last_result().await
+    }
+
+    /// Sends the last result, and takes a record. If there is none, it waits until another call is useful.
+    async fn take_or_wait(&mut self, stop: &Stop) -> Result<Option<Job>, ClientError> {
+        if let Some((delivery, record)) = self.reader.fetch(1).await?.pop() {
+            return Ok(Some(Job { record, attempt: delivery.attempt, follows_gap: self.reader.take_gap() }));
+        }
+        stop.interrupting(self.reader.wait()).await.transpose()?;
+        Ok(None)
+    }
+
+    /// Outlasts an election, or the restart of a node. A repeated result changes nothing.
+    async fn send_last_result(&mut self) -> Result<(), ClientError> {
+        let mut attempts = Attempts::new(WRITE_REPETITION.waiting_for_node());
+        while let Err(error) = self.reader.flush().await {
+            if !self.client.outlasts(&error, true) {
+                return Err(attempts.error_of_request(error));
+            }
+            attempts.retry_after(error).await?;
+        }
+        Ok(())
     }
 
     /// Keeps a record from timing out.
@@ -152,11 +261,5 @@ impl<'a> Worker<'a> {
             // At worst, the record is delivered again. The next fetch reports an error that lasts.
             pause = if result.is_err_and(|error| error.is_temporary()) { interval.min(RETRY_DELAY) } else { interval };
         }
-    }
-
-    fn settle(&mut self, Job { record, attempt, .. }: &Job, outcome: Result<(), String>) {
-        let Err(error) = outcome else { return self.reader.settle(record.revision, Settlement::Done) };
-        tracing::warn!(revision = %record.revision, subject = %record.subject, attempt, error, "a worker could not process a record");
-        self.reader.settle(record.revision, Settlement::Failed { retry_after_ms: milliseconds(retry_delay(*attempt)) });
     }
 }

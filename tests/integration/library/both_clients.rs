@@ -175,6 +175,59 @@ async fn a_worker_keeps_its_record_beyond_the_timeout() {
 }
 
 #[tokio::test]
+async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt() {
+    let site = Site::start().await;
+    for (client, stream) in site.clients().into_iter().zip(["first", "second"]) {
+        client.create_stream(stream, StreamConfig::log(None)).await.unwrap();
+        let config = ConsumerConfig { ack_timeout_ms: 3_600_000, ..ConsumerConfig::default() };
+        client.change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name("all"), config, start: None }).await.unwrap();
+        client.append(stream, "job", "").await.unwrap();
+        for (panics, attempt) in [(false, 1), (true, 1), (false, 2)] {
+            let (jobs, mut started) = tokio::sync::mpsc::channel(16);
+            let work = move |job| {
+                jobs.try_send(job).unwrap();
+                assert!(!panics, "the test wants this panic");
+                std::future::pending::<std::io::Result<()>>()
+            };
+            let client = client.clone();
+            let worker = tokio::spawn(async move { client.consume(stream, "all", work).await });
+            assert_eq!(within("the job", started.recv()).await.unwrap().attempt, attempt);
+            worker.abort();
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_stop_during_the_request_for_a_lock_leaves_it_free() {
+    let site = Site::start().await;
+    for client in site.clients() {
+        let request = client.lock("jobs/import").ttl(Duration::from_hours(1));
+        assert_eq!(request.lead_until(tokio::task::yield_now(), async |_| ()).await, Ok(None));
+        assert_eq!(client.leader("jobs/import").await, Ok(None));
+    }
+}
+
+#[tokio::test]
+async fn a_lost_lock_fails_reads_and_writes_before_any_condition() {
+    let site = Site::start().await;
+    for client in site.clients() {
+        let lock = client.lock("user:42 / *").await.unwrap();
+        let fenced = client.transaction().check_lock("user:42 / *", lock.token());
+        let write = fenced.clone().put("a", "1").get("a");
+        let read = fenced.clone().get("a");
+        let conflict = fenced.check("a", Revision(0)).put("a", "2");
+        assert_eq!(write.clone().commit().await.unwrap()[1].body, "1");
+        assert_eq!(read.clone().commit().await.unwrap()[0].body, "1");
+        assert!(matches!(conflict.clone().commit().await, Err(ClientError::StepFailed { key, .. }) if key == "a"));
+        lock.release().await.unwrap();
+        for transaction in [write, read, conflict] {
+            let result = transaction.commit().await;
+            assert!(matches!(result, Err(ClientError::LockLost { .. })), "{result:?}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_run_has_the_same_result_over_http() {
     let site = Site::start().await;
     for runs in [site.node.runs(), RunClient::over_http(&site.http)] {

@@ -6,12 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
-use hivemind_node::client::{ClientError, HttpClient, HttpSettings, Job, Record, RegionClient, Revision};
-use hivemind_node::{Error, Node};
+use hivemind_node::client::{ClientError, HttpClient, HttpSettings, Job, Leadership, NewRecord, Record, RegionClient, Revision, StreamName, Subject};
+use hivemind_node::{Error, Node, Services};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, stdin};
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
+
+/// No story lasts this long, so only a release frees such a lock.
+const LONG_TTL: Duration = Duration::from_mins(10);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -26,6 +29,11 @@ enum Call {
     Consume(String, String),
     Lock(String, u64, u64),
     Register(String, String, String),
+    ConsumeUntil(String, String),
+    LeadUntil([String; 1]),
+    GuardedPut(String, String),
+    Instances([String; 1]),
+    Queue(String, String, String),
 }
 
 #[derive(Deserialize)]
@@ -35,11 +43,14 @@ struct Line {
     credential: Option<String>,
     #[serde(default)]
     reply: bool,
+    #[serde(default)]
+    stop: bool,
 }
 
 struct Conversation {
     id: u64,
     replies: tokio::sync::Mutex<mpsc::Receiver<bool>>,
+    stop: Notify,
 }
 
 impl Conversation {
@@ -50,6 +61,17 @@ impl Conversation {
     async fn ask(&self, value: Value) -> bool {
         self.say(&value);
         self.replies.lock().await.recv().await.unwrap()
+    }
+
+    async fn work(&self, job: Job) -> Result<(), String> {
+        let succeeds = self.ask(json!([shown(&job.record), job.attempt])).await;
+        if succeeds { Ok(()) } else { Err("the story says so".to_owned()) }
+    }
+
+    async fn lead(&self, leadership: Leadership) {
+        self.say(&json!(leadership.token()));
+        leadership.stopping().await;
+        self.ask(json!("stopping")).await;
     }
 }
 
@@ -79,10 +101,27 @@ async fn run(client: RegionClient, call: Call, story: &Conversation) -> Result<V
             puts.iter().fold(checked, |steps, (key, value)| steps.put(key, bytes(value))).commit().await?.iter().map(shown).collect()
         }
         Call::Append(stream, subject, value) => json!(client.append(&stream, &subject, bytes(&value)).await?),
-        Call::Consume(stream, consumer) => {
-            let work = async |job: Job| story.ask(json!([shown(&job.record), job.attempt])).await.then_some(()).ok_or("the story says so");
-            match client.consume(&stream, &consumer, work).await? {}
+        Call::Queue(stream, subject, value) => {
+            let event = NewRecord::new(Subject::new(&subject)?, bytes(&value).into());
+            json!(client.queue(&StreamName::new(&stream)?, vec![event]).await?)
         }
+        Call::Consume(stream, consumer) => match client.consume(&stream, &consumer, |job| story.work(job)).await? {},
+        Call::ConsumeUntil(stream, consumer) => {
+            client.consume_until(&stream, &consumer, story.stop.notified(), |job| story.work(job)).await?;
+            json!("stopped")
+        }
+        Call::LeadUntil([name]) => {
+            client.lock(&name).ttl(LONG_TTL).lead_until(story.stop.notified(), |leadership| story.lead(leadership)).await?;
+            json!("stopped")
+        }
+        Call::GuardedPut(name, key) => {
+            let lock = client.lock(&name).ttl(LONG_TTL).await?;
+            while story.ask(json!(lock.token())).await {
+                client.transaction().check_lock(&name, lock.token()).put(&key, "").commit().await?;
+            }
+            json!(lock.release().await?)
+        }
+        Call::Instances([service]) => client.instances(&service).await?.iter().map(|instance| instance.address.to_string()).collect(),
         Call::Lock(name, ttl, wait) => {
             let lock = client.lock(&name).ttl(Duration::from_secs(ttl)).wait(Duration::from_secs(wait)).await?;
             if story.ask(json!(lock.token())).await {
@@ -105,25 +144,31 @@ async fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let node;
     let client = if arguments[0] == "embedded" {
-        node = Node::join("embedded", &arguments[1]).token_file(&arguments[2]).listen("127.0.0.1:0".parse()?).start().await?;
+        let builder = Node::join("embedded", &arguments[1]).token_file(&arguments[2]).listen("127.0.0.1:0".parse()?);
+        node = builder.role(Services::new(|_| std::io::Result::Ok(()))).start().await?;
         node.joined().await?;
         node.region("global")
     } else {
         HttpClient::new(&HttpSettings { endpoints: arguments, ..HttpSettings::default() })?.region("global")
     };
-    let mut conversations = BTreeMap::<u64, mpsc::Sender<bool>>::new();
+    let mut conversations = BTreeMap::<u64, (Arc<Conversation>, mpsc::Sender<bool>)>::new();
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
-        let Line { id, call, credential, reply } = serde_json::from_str(&line)?;
+        let Line { id, call, credential, reply, stop } = serde_json::from_str(&line)?;
         let Some((call, credential)) = call.zip(credential) else {
-            conversations[&id].try_send(reply)?;
+            let (story, replies) = &conversations[&id];
+            if stop {
+                story.stop.notify_one();
+            } else {
+                replies.try_send(reply)?;
+            }
             continue;
         };
         let (sender, replies) = mpsc::channel(16);
-        conversations.insert(id, sender);
+        let story = Arc::new(Conversation { id, replies: replies.into(), stop: Notify::new() });
+        conversations.insert(id, (Arc::clone(&story), sender));
         let client = client.clone().with_credential(&credential);
         tokio::spawn(async move {
-            let story = Conversation { id, replies: replies.into() };
             match run(client, call, &story).await {
                 Ok(value) => story.say(&value),
                 Err(error) => {

@@ -2,11 +2,13 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::time::Duration;
 
 use hivemind_api::model::{DeliveredRecord, ExtendBody, FetchBody, Fetched};
 use hivemind_client::internal::RetryPolicy;
-use hivemind_client::routes;
+use hivemind_client::{duration_parameter, routes};
 use hivemind_core::regions::{Settlement, StreamName};
 use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
@@ -18,13 +20,15 @@ use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
 /// How long the node waits for records before it answers.
-const WAIT: &str = "10s";
+const WAIT: Duration = Duration::from_secs(10);
 /// The time between attempts while the node does not answer.
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(1));
 /// The maximum number of results in one request.
 const MAX_SETTLED: usize = 1_000;
 /// How long a reader that ends tries to send its last results.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
+
+type Taking = Pin<Box<dyn Future<Output = Result<Fetched, CliError>>>>;
 
 pub(super) struct Reader<'a> {
     client: &'a ApiClient,
@@ -39,6 +43,8 @@ pub(super) struct Reader<'a> {
     /// Results that the node does not know yet.
     settled: RefCell<Vec<(u64, Settlement)>>,
     has_settled: Notify,
+    /// The request that takes records. It outlives a cancelled fetch, because its records must go back.
+    taking: RefCell<Option<Taking>>,
 }
 
 impl<'a> Reader<'a> {
@@ -50,21 +56,65 @@ impl<'a> Reader<'a> {
         printer: &'a Printer,
     ) -> Result<Self, CliError> {
         let (id, held, settled) = (format!("{:032x}", random_id()?), RefCell::default(), RefCell::default());
-        Ok(Reader { client, printer, id, stream, consumer, ack_timeout, held, settled, has_settled: Notify::new() })
+        Ok(Reader { client, printer, id, stream, consumer, ack_timeout, held, settled, has_settled: Notify::new(), taking: RefCell::default() })
     }
 
-    /// Waits for up to `max` records. If this is cancelled, those on their way are delivered again after the timeout.
+    /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns those that are on their way.
     pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
-        let path = routes::fetch(self.stream, self.consumer).with("wait", WAIT);
-        let body = FetchBody { max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() };
         loop {
-            let Fetched { mut records, gap } =
-                until_answered(self.printer, RETRY_DELAYS, async || self.client.post(&path, &body).await).await?;
-            self.note_gap(gap);
-            // After an outage, a record can come again while this reader still has it.
-            records.retain(|delivered| self.held.borrow_mut().insert(delivered.record.revision));
+            let records = until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
             if !records.is_empty() {
                 return Ok(records);
+            }
+            self.wait().await?;
+        }
+    }
+
+    fn fetch_body(&self, max: u16) -> FetchBody {
+        FetchBody { max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() }
+    }
+
+    /// Waits until there may be records, and takes none.
+    async fn wait(&self) -> Result<(), CliError> {
+        let path = routes::fetch(self.stream, self.consumer).with("wait", duration_parameter(WAIT));
+        let body = self.fetch_body(0);
+        loop {
+            let start = Instant::now();
+            let answer: Fetched = until_answered(self.printer, RETRY_DELAYS, async || self.client.post(&path, &body).await).await?;
+            self.note_gap(answer.gap);
+            // Taking is a write of the region, so an idle reader does not try it after each wait.
+            if start.elapsed() < WAIT {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn take(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
+        if !self.is_taking() {
+            let client = self.client.clone();
+            let path = routes::fetch(self.stream, self.consumer);
+            let body = self.fetch_body(max);
+            *self.taking.borrow_mut() = Some(Box::pin(async move { client.post::<Fetched>(&path, &body).await }));
+        }
+        let answer = poll_fn(|context| self.taking.borrow_mut().as_mut().expect("one fetch runs at a time").as_mut().poll(context)).await;
+        *self.taking.borrow_mut() = None;
+        let Fetched { mut records, gap } = answer?;
+        self.note_gap(gap);
+        // After an outage, a record can come again while this reader still has it.
+        records.retain(|delivered| self.held.borrow_mut().insert(delivered.record.revision));
+        Ok(records)
+    }
+
+    /// Whether records may be on their way.
+    pub(super) fn is_taking(&self) -> bool {
+        self.taking.borrow().is_some()
+    }
+
+    /// Returns the records of a cancelled fetch. Without an answer, they come again after the timeout. Cancel safe.
+    pub(super) async fn return_late_records(&self) {
+        if self.is_taking() {
+            for delivered in self.take(0).await.unwrap_or_default() {
+                self.settle(delivered.record.revision, Some(Settlement::Returned));
             }
         }
     }
@@ -115,7 +165,7 @@ impl<'a> Reader<'a> {
 
     async fn send_results(&self) -> Result<(), CliError> {
         while !self.settled.borrow().is_empty() {
-            let mut body = FetchBody { max: Some(0), reader: Some(self.id.clone()), ..FetchBody::default() };
+            let mut body = self.fetch_body(0);
             let count = self.settled.borrow().len().min(MAX_SETTLED);
             for &(revision, settlement) in &self.settled.borrow()[..count] {
                 match settlement {
@@ -138,6 +188,10 @@ impl<'a> Reader<'a> {
     pub(super) async fn finish(self) -> Result<(), CliError> {
         self.held.take().into_iter().for_each(|revision| self.settle(revision, Some(Settlement::Returned)));
         let late = || CliError::ResultUnknown(format!("{} does not answer; the last records may be delivered again", self.client));
-        timeout(FINISH_TIMEOUT, self.send_results()).await.unwrap_or_else(|_| Err(late()))
+        let send = async {
+            self.return_late_records().await;
+            self.send_results().await
+        };
+        timeout(FINISH_TIMEOUT, send).await.unwrap_or_else(|_| Err(late()))
     }
 }

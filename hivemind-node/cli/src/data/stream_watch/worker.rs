@@ -74,6 +74,7 @@ pub(super) async fn run(
             // Each further command would fail when it prints.
             () = &mut closed, if worker.end.is_none() => worker.end = Some(Ok(())),
             Some(Ok((delivered, status))) = worker.running.join_next() => worker.settle(&delivered, status),
+            () = reader.return_late_records(), if worker.end.is_some() && reader.is_taking() => {}
             Some(fetched) = async { Some(fetch.as_mut()?.await) } => {
                 fetch = None;
                 match fetched {

@@ -239,6 +239,8 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
             }
         }
         match waiting.wait_for(request, reader.ready()).await.transpose().map_err(api_error)? {
+            // The client only waits, and may be gone. Its next fetch gets the records, and the news of a gap.
+            Some(true) if max == 0 => break (Vec::new(), false),
             Some(has_records) => must_fetch = has_records,
             None => break (Vec::new(), false),
         }
