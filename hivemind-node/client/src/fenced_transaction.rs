@@ -63,11 +63,7 @@ impl FencedTransaction {
         if self.keys.steps.len() + self.locks.len() > MAX_STEPS {
             return Err(ClientError::invalid(format!("a transaction has at most {MAX_STEPS} steps, including those for locks; split it")));
         }
-        if self.keys.only_reads() {
-            Box::pin(self.read(client)).await
-        } else {
-            Box::pin(self.write(client)).await
-        }
+        if self.keys.only_reads() { Box::pin(self.read(client)).await } else { Box::pin(self.write(client)).await }
     }
 
     /// A lost lock never returns. So a lock that is held after the read was also held during it.

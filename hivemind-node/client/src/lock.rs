@@ -165,7 +165,12 @@ impl LockRequest {
     }
 
     /// `last_doubt`: when the last attempt of unknown outcome has ended. Returns `None` after the stop.
-    async fn acquire_until(&self, stop: &Stop, mut has_answered: bool, mut last_doubt: Option<Instant>) -> Result<Option<Lock>, ClientError> {
+    async fn acquire_until(
+        &self,
+        stop: &Stop,
+        mut has_answered: bool,
+        mut last_doubt: Option<Instant>,
+    ) -> Result<Option<Lock>, ClientError> {
         check_ttl(self.ttl)?;
         let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
         let contender = Contender { client: self.client.clone(), name: lock_name(&self.name)?, holder, ttl: self.ttl };

@@ -158,7 +158,8 @@ async fn commit_over_http(
             Err(ClientError::StepFailed { key: problem.subject.unwrap_or_default(), reason: problem.detail })
         }
         Err(ClientError::Rejected(problem)) => {
-            let is_named = |lock: &&LockStep| problem.subject.as_deref() == Some(lock.name.as_str()) && problem.revision == Some(lock.token.0);
+            let is_named =
+                |lock: &&LockStep| problem.subject.as_deref() == Some(lock.name.as_str()) && problem.revision == Some(lock.token.0);
             let lost = locks.iter().find(is_named);
             Err(lost.map_or(ClientError::Rejected(problem), LockStep::lost))
         }

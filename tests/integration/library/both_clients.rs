@@ -180,7 +180,10 @@ async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt()
     for (client, stream) in site.clients().into_iter().zip(["first", "second"]) {
         client.create_stream(stream, StreamConfig::log(None)).await.unwrap();
         let config = ConsumerConfig { ack_timeout_ms: 3_600_000, ..ConsumerConfig::default() };
-        client.change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name("all"), config, start: None }).await.unwrap();
+        client
+            .change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name("all"), config, start: None })
+            .await
+            .unwrap();
         client.append(stream, "job", "").await.unwrap();
         for (panics, attempt) in [(false, 1), (true, 1), (false, 2)] {
             let (jobs, mut started) = tokio::sync::mpsc::channel(16);

@@ -14,7 +14,7 @@ use crate::world::World;
 
 const CANDIDATES: usize = 4;
 /// The key of the lease.
-const KEY: &str = "srv/dm/leader";
+pub(crate) const KEY: &str = "srv/dm/leader";
 /// It is short, so that small delays matter.
 const LIFETIME: Duration = Duration::from_secs(1);
 /// Longest pause after a refused request.
@@ -43,18 +43,19 @@ struct Candidate {
 pub struct LeaseCandidates {
     rng: Rng,
     candidates: Vec<Candidate>,
-    changes: u64,
+    /// Those of all holders so far.
+    pub(crate) tokens: Vec<Revision>,
 }
 
 impl LeaseCandidates {
     /// Creates clients that draw their requests from `rng`.
     pub fn new(rng: Rng) -> Self {
-        LeaseCandidates { rng, candidates: (0..CANDIDATES).map(|_| Candidate::default()).collect(), changes: 0 }
+        LeaseCandidates { rng, candidates: (0..CANDIDATES).map(|_| Candidate::default()).collect(), tokens: Vec::new() }
     }
 
     /// How often a candidate has got the lease.
     pub fn changes(&self) -> u64 {
-        self.changes
+        self.tokens.len() as u64
     }
 
     /// Takes replies that have arrived, sends new requests, and checks that at most one candidate works.
@@ -89,7 +90,7 @@ impl LeaseCandidates {
                     candidate.lease = Some(HeldLease::new(first, LIFETIME, asked_at));
                     let finishes = self.rng.below(2) == 0;
                     candidate.works_until = finishes.then(|| now + self.rng.duration_below(LIFETIME * 4));
-                    self.changes += 1;
+                    self.tokens.push(first);
                 }
                 (Purpose::Renew, RegionReply::Result(RegionResult::Done)) => {
                     candidate.lease.iter_mut().for_each(|lease| lease.renewed(asked_at));

@@ -29,6 +29,7 @@ pub mod dialer;
 pub mod disk;
 pub mod fault_profile;
 pub mod fault_rates;
+pub mod fenced_writer;
 pub mod incidents;
 pub mod latency_samples;
 pub mod lease_candidates;

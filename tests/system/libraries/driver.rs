@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
-use hivemind_node::client::{ClientError, HttpClient, HttpSettings, Job, Leadership, NewRecord, Record, RegionClient, Revision, StreamName, Subject};
+use hivemind_node::client::{
+    ClientError, HttpClient, HttpSettings, Job, Leadership, NewRecord, Record, RegionClient, Revision, StreamName, Subject,
+};
 use hivemind_node::{Error, Node, Services};
 use serde::Deserialize;
 use serde_json::{Value, json};

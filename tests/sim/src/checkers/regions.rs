@@ -26,6 +26,7 @@ use hivemind_core::regions::{
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_records::RevisionSet;
+use hivemind_records::internal::Operation;
 use hivemind_records::later::{LaterCommand, Outcome, decode_outcome, first_result};
 use hivemind_records::store::ReadError;
 
@@ -45,6 +46,8 @@ pub enum RegionRequest {
     Change(RegionCommand),
     /// Propose a change of sessions, or a transaction. Its client checks the reply.
     Later(LaterCommand),
+    /// Propose a change that has no released shape. Its client checks the reply.
+    Operation(Operation),
     /// Ask a question, with or without a linearizable read.
     Ask {
         /// The question.

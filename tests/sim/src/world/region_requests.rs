@@ -13,6 +13,7 @@ use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::region::RegionName;
+use hivemind_records::internal::wire;
 use hivemind_records::later;
 
 use super::{RequestPurpose, World};
@@ -56,6 +57,9 @@ impl World {
         self.send_request(slot, RequestPurpose::UseRegion, |id| match request {
             RegionRequest::Change(command) => MachineInput::ProposeToGroup { request: id, group, command: codec::encode(&command).into() },
             RegionRequest::Later(command) => MachineInput::ProposeToGroup { request: id, group, command: later::encode(&command).into() },
+            RegionRequest::Operation(operation) => {
+                MachineInput::ProposeToGroup { request: id, group, command: wire::encode_operation(&operation).into() }
+            }
             RegionRequest::Ask { query, is_linearizable } => {
                 MachineInput::QueryGroup { request: id, group, query: codec::encode(&query).into(), is_linearizable }
             }

@@ -12,6 +12,7 @@ use hivemind_core::rng::Rng;
 use hivemind_core::settings::Settings;
 use hivemind_sim::checkers::{Invariant, Violation};
 use hivemind_sim::fault_profile::FaultLevel;
+use hivemind_sim::fenced_writer::FencedWriter;
 use hivemind_sim::lease_candidates::LeaseCandidates;
 use hivemind_sim::repeating_clients::RepeatingClients;
 use hivemind_sim::scenario::{FileFlaw, Scenario, SimRunOptions, run_with, run_with_file_flaw};
@@ -162,6 +163,20 @@ fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
             run_with_lease_candidates(seed, short_chaos::fast_settings()).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
     assert!(changes > share(LEASE_SEEDS) * 5, "only {changes} changes of the holder");
+}
+
+#[test]
+fn a_former_holder_of_a_lease_writes_only_without_a_fence() {
+    let run = |seed: u64, omits_fence| {
+        let mut writer = FencedWriter::new(Rng::new(seed ^ 0xFE9C_E000_0000_0000), omits_fence);
+        run_with_clients(seed, short_chaos::fast_settings(), |world| writer.act(world))?;
+        Ok::<_, Violation>(writer.accepted)
+    };
+    let accepted: u64 =
+        seeds(LEASE_SEEDS).map(|seed| run(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
+    assert!(accepted > share(LEASE_SEEDS) * 5, "only {accepted} writes");
+    let violation = run(0, true).expect_err("it is found");
+    assert!(violation.details.contains("former holder"), "{violation}");
 }
 
 /// A run in which sessions compete for keys. Returns how often one has got them.

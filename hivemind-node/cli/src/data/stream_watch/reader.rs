@@ -56,7 +56,18 @@ impl<'a> Reader<'a> {
         printer: &'a Printer,
     ) -> Result<Self, CliError> {
         let (id, held, settled) = (format!("{:032x}", random_id()?), RefCell::default(), RefCell::default());
-        Ok(Reader { client, printer, id, stream, consumer, ack_timeout, held, settled, has_settled: Notify::new(), taking: RefCell::default() })
+        Ok(Reader {
+            client,
+            printer,
+            id,
+            stream,
+            consumer,
+            ack_timeout,
+            held,
+            settled,
+            has_settled: Notify::new(),
+            taking: RefCell::default(),
+        })
     }
 
     /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns those that are on their way.

@@ -211,7 +211,10 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     for (place, step) in steps.into_iter().enumerate() {
         // Programs repeat a transaction after a conflict, so an invalid step must not look like one.
         if let Err(reason) = add_step(&mut transaction, step) {
-            return Err(ApiError::new(ApiErrorKind::BadRequest, format!("step {} is invalid, so nothing was changed: {reason}", place + 1)));
+            return Err(ApiError::new(
+                ApiErrorKind::BadRequest,
+                format!("step {} is invalid, so nothing was changed: {reason}", place + 1),
+            ));
         }
     }
     if transaction.has_locks() {

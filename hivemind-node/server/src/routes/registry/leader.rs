@@ -6,8 +6,8 @@ use axum::response::Response;
 use hivemind_api::internal::LockName;
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
-use hivemind_client::{ClientError, routes};
 use hivemind_client::internal::{Query, requests};
+use hivemind_client::{ClientError, routes};
 use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
 use super::{RegistryAccess, delete_entry, holder, not_written, read_entry, respond, updated_at};
@@ -27,8 +27,11 @@ const MAX_LIFETIME: Duration = Duration::from_hours(365 * 24);
 
 /// Up to 128 characters without control characters and unusual spaces.
 const LOCK_PATTERN: &str = r"^[^\x00-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]{1,128}$";
-const LOCK: Parameter =
-    Parameter::in_path("registered", "The name of a registered service, or of a lock. Write a slash as `%2F`.", &[Rule::Pattern(LOCK_PATTERN)]);
+const LOCK: Parameter = Parameter::in_path(
+    "registered",
+    "The name of a registered service, or of a lock. Write a slash as `%2F`.",
+    &[Rule::Pattern(LOCK_PATTERN)],
+);
 
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<Lease>("/srv/{registered}/leader", "getLeader", "The host that leads a service, and its lease")
