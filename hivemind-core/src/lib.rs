@@ -57,6 +57,7 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 pub mod internal {
     pub use crate::copies::stored_copy::FoundLog;
     pub use crate::groups::health::surveyed_comparisons;
+    pub use crate::groups::program::{GRANTED_STREAM, StateMark};
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic};
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};

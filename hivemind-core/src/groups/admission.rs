@@ -72,6 +72,11 @@ impl Admission {
         if group.held().map(|batch| batch.commands.len()).sum::<usize>() > MAX_HELD_BYTES {
             return Err(Unchecked::Refused(NotApplied::Busy));
         }
+        // The check runs the program's parser.
+        if D::RUNS_PROGRAM && !may_use_data {
+            return Err(Unchecked::NeedsData);
+        }
+        let may_be_in_log = LazyCell::new(|| may_repeat_entry(group, proposal));
         let coming_state = LazyCell::new(|| group.state_after_proposals(ctx.keys));
         let mut refusals = Vec::new();
         let mut known_access = None;
@@ -87,6 +92,13 @@ impl Admission {
             let checked = match self.check(&state.data, &command, &access, ctx) {
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if self.awaits_successor => return Err(LATER),
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => return Err(Unchecked::NeedsData),
+                // The coming state of a program would cost a clone, and its check does not depend on it.
+                Err(refusal @ (GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace)) if D::RUNS_PROGRAM => {
+                    if *may_be_in_log {
+                        return Err(Unchecked::Refused(NotApplied::Unknown));
+                    }
+                    Err(refusal)
+                }
                 // The command, or the whole batch, may repeat an entry that is not applied yet.
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {
                     let coming = coming_state.as_ref().ok_or(LATER)?;
@@ -106,6 +118,11 @@ impl Admission {
         data.check_shared(command, ctx.settings.regions.max_bytes, access)?;
         if self.is_disk_full && data.check_shared(command, 0, &Access::FULL).is_err() { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
     }
+}
+
+/// Whether an entry that is not applied has the number of this batch. Its sender may have had another id then.
+fn may_repeat_entry<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>, proposal: &Proposal<Batch>) -> bool {
+    group.log_tail().proposals().iter().any(|entry| entry.id.counter == proposal.id.counter)
 }
 
 /// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If no command remains, the log gets nothing.

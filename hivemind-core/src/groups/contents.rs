@@ -33,7 +33,9 @@ pub(crate) struct Contents<'a> {
 impl<'a> Contents<'a> {
     /// This node's copy of a group's data.
     pub(crate) fn data<D: ReplicatedData>(self, id: GroupId) -> Option<&'a D> {
-        let data: &dyn Any = self.groups.get(&id)?.replica.wait().data()?;
+        // A look at all regions must not wait for the commands of a program.
+        let group = self.groups.get(&id).filter(|group| group.replica.status.kind == D::KIND)?;
+        let data: &dyn Any = group.replica.wait().data()?;
         data.downcast_ref()
     }
 

@@ -358,6 +358,8 @@ impl Group {
             ReplicaOutput::LeaderElected => self.serve(|requests, place| requests.on_leader_elected(place, ctx)),
             ReplicaOutput::EntriesForgotten => self.outputs.push_back(GroupsOutput::EntriesForgotten),
             ReplicaOutput::OtherHistory => self.outputs.push_back(GroupsOutput::OtherHistory),
+            ReplicaOutput::Job(job) => self.replica.start_job(job),
+            ReplicaOutput::Failed(error) => self.fail(error),
             ReplicaOutput::UnknownData(data) => self.fail(data.to_string()),
             ReplicaOutput::Answer { asker, answer } => self.serve(|requests, place| requests.answer(asker, answer, place, ctx)),
             ReplicaOutput::Unanswered { request, query } => self.requests.ask_others(request, query, ctx),

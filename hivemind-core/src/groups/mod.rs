@@ -34,6 +34,7 @@ mod installed_group;
 mod installed_lifecycle;
 mod leader_moves;
 mod overview;
+pub(crate) mod program;
 mod region_lifecycle;
 mod repairs;
 mod replica;
@@ -190,7 +191,7 @@ impl Groups {
 
     /// Lets [`Groups::process`] take the results of workers.
     pub(crate) fn handle_workers(&mut self) {
-        self.changed.extend(self.groups.iter().filter(|(_, group)| group.replica.has_returned()).map(|(&id, _)| id));
+        self.changed.extend(self.groups.iter().filter(|(_, group)| group.replica.has_results()).map(|(&id, _)| id));
     }
 
     /// Whether this node leads a group, and all members understand if it says so in a survey.

@@ -27,6 +27,7 @@ use crate::node_message::EncodedPeerMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::raft::configuration::Configuration;
 use crate::raft::entry_panic::GroupPanic;
+use crate::raft::job::Job;
 use crate::raft::{LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
@@ -140,6 +141,8 @@ pub(super) struct ReplicaStatus {
     pub(super) term: u64,
     /// `None` on the leader.
     pub(super) leader_heard_at: Option<Time>,
+    /// The last tick of a replica that runs a program. While it ticks, a late answer is no sign of a fault.
+    pub(super) program_ticked_at: Option<Time>,
     /// The number of applied commands. `None` without a copy of the data, like the next three fields.
     pub(super) position: Option<Index>,
     pub(super) configuration: Option<Configuration>,
@@ -227,6 +230,10 @@ pub(super) enum ReplicaOutput {
     OtherHistory,
     /// A newer version wrote the next entry or snapshot. The replica must stop until the node is upgraded.
     UnknownData(UnknownData),
+    /// Run this beside the replica, and then process the replica.
+    Job(Job),
+    /// The program cannot use its state. The replica must stop until the next start.
+    Failed(String),
 }
 
 pub(super) trait Replica: Send {

@@ -14,6 +14,7 @@ use super::admission::{Admission, Inquiry};
 use super::clock_guard::ClockGuard;
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
+use super::program::ProgramRunner;
 use super::repairs::{self, Repairs};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
 use super::replicated_state::ReplicatedState;
@@ -45,6 +46,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     initial: D,
     group: Option<RaftGroup<ReplicatedState<D>>>,
     queries: QueryQueue<D>,
+    /// It takes all queries if the data runs a program.
+    program: ProgramRunner,
     /// Queries that wait until the machine has taken the answers of earlier ones, and the size of these answers in bytes.
     unasked: VecDeque<(Asker, GroupRequest)>,
     answer_bytes: usize,
@@ -80,6 +83,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             initial,
             group: None,
             queries: QueryQueue::default(),
+            program: ProgramRunner::default(),
             unasked: VecDeque::new(),
             answer_bytes: 0,
             inquiries: Vec::new(),
@@ -114,6 +118,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
             return self.give_up(Some(asker));
         };
+        if D::RUNS_PROGRAM {
+            return self.program.ask(asker, query, &mut self.outputs, ctx.now.time);
+        }
         let from = Answering { data: &state.data, rules: &self.admission.rules, node: ctx.node, now: ctx.now.time };
         // A stalled replica may have gone back behind the position that was confirmed for the query.
         let answer = match group.stays_behind() {
@@ -203,6 +210,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             )
         });
         self.copy_problem = group.transfer_failure().map(of_transfer).or(of_difference).or_else(of_repair);
+        if D::RUNS_PROGRAM {
+            self.program.tick(group, &mut self.outputs, ctx);
+            self.copy_problem = self.copy_problem.take().or_else(|| self.program.problem(group, name, ctx.now.time));
+        }
         // Their senders ask another voter.
         if group.has_diverged() && group.is_stalled() {
             self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
@@ -361,6 +372,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             matches!(output, ReplicaOutput::Answer { .. } | ReplicaOutput::Unanswered { .. } | ReplicaOutput::Differs(..))
         });
         self.inquiries.clear();
+        std::mem::take(&mut self.program).stop(&mut self.outputs);
         self.outputs.extend(self.unasked.drain(..).map(|(asker, _)| ReplicaOutput::Answer { asker, answer: None }));
         self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
     }
@@ -386,6 +398,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {
+        // A program does not describe its changes, and its final state would cost a clone.
+        if D::RUNS_PROGRAM {
+            return Vec::new();
+        }
         self.group
             .as_ref()
             .and_then(|group| group.log_tail().final_state(keys))
@@ -505,9 +521,15 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         while std::mem::take(&mut has_appended) {
             self.begin_term(ctx);
             let Some(group) = &mut self.group else { return true };
+            if D::RUNS_PROGRAM {
+                self.program.begin_turn(group, may_use_data, &mut self.outputs, ctx);
+            }
             match may_use_data {
                 true => group.process(ctx),
                 false => is_applied = group.process_log(ctx),
+            }
+            if D::RUNS_PROGRAM {
+                is_applied &= self.program.end_turn(group, may_use_data, &self.admission.rules, &mut self.outputs, ctx);
             }
             if let Some(DifferingState { end, state, tail }) = group.take_differing_state() {
                 self.differing_end = Some(end);
@@ -561,6 +583,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             leader: group.leader(),
             term: group.term(),
             leader_heard_at: group.leader_heard_at(),
+            program_ticked_at: self.program.ticked_at,
             position: state.map(StateMachine::position),
             configuration: state.map(StateMachine::configuration),
             needed_voters: state.map(|_| group.needed_voters()),

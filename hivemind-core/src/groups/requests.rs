@@ -13,6 +13,7 @@ use super::channel::{
     self, BatchMessage, BatchOutcome, ChannelMessage as _, HeldWatches, Incoming, Lane, Query, ReadOutput, Readers, Reads, Request,
     Response, Status, VoterChoice, Voters, WriteOutput, Writes,
 };
+use super::program::MAX_JOB_TIME;
 use super::replica::ReplicaInput;
 use super::worker::LentReplica;
 use crate::context::Context;
@@ -51,6 +52,13 @@ impl Place<'_> {
         self.replica.status.has_contact(ctx.settings, ctx.now.time) && !self.replica.status.is_stalled
     }
 
+    /// Whether this node has a working replica of a program's state, and that has a leader.
+    fn runs_program(&self, ctx: &Context<'_>) -> bool {
+        let status = &self.replica.status;
+        let ticks = status.program_ticked_at.is_some_and(|at| ctx.now.time.since(at) < ctx.settings.raft.proposal_timeout);
+        ticks && status.leader.is_some() && self.can_decide(ctx)
+    }
+
     fn voters<'a>(&'a self, choice: &'a mut VoterChoice, ctx: &Context<'_>) -> Voters<'a> {
         Voters {
             group: self.group,
@@ -85,6 +93,7 @@ pub(super) struct Requests {
     unconfirmed: Vec<(Asker, GroupRequest)>,
     /// Those whose confirmation has started.
     confirming: Vec<(Asker, GroupRequest)>,
+    confirming_since: Time,
     /// No other voter has answered the last query of this node, or has sent anything since.
     pub(super) is_alone: bool,
     is_probing: bool,
@@ -162,6 +171,10 @@ impl Requests {
             Request::AboutQueries { numbers, lane } => {
                 // No status may overtake an answer that is ready.
                 self.readers.flush(place.group, ctx);
+                // Otherwise, the reader would take a slow query to each voter.
+                if let Some(ticked_at) = place.replica.status.program_ticked_at {
+                    self.readers.on_progress(ticked_at);
+                }
                 let statuses = self.readers.statuses(id, numbers, place.replica.status.time_without_leader(now), now);
                 Response::QueryStatuses { statuses, lane }.send(place.group, id, id.node, ctx);
             }
@@ -304,6 +317,12 @@ impl Requests {
         match purpose {
             Confirmation::Driver(request) => place.outputs.push_back(GroupsOutput::Read { request, is_confirmed }),
             Confirmation::Probe => self.is_probing = false,
+            // A confirmation needs the commands before it, and these may wait for a slow query: here, or on the leader.
+            Confirmation::Queries
+                if !is_confirmed && place.runs_program(ctx) && ctx.now.time.since(self.confirming_since) < MAX_JOB_TIME =>
+            {
+                self.confirmations.read(Confirmation::Queries, ctx);
+            }
             Confirmation::Queries => {
                 let is_only_behind = place.can_decide(ctx) && place.replica.status.leader.is_some_and(|leader| leader != ctx.node);
                 for (asker, query) in std::mem::take(&mut self.confirming) {
@@ -369,6 +388,7 @@ impl Requests {
     fn send_confirmations(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
         if self.confirming.is_empty() && !self.unconfirmed.is_empty() {
             self.confirming = std::mem::take(&mut self.unconfirmed);
+            self.confirming_since = ctx.now.time;
             self.confirmations.read(Confirmation::Queries, ctx);
         }
         let own = ctx.node;

@@ -7,6 +7,7 @@
 use std::cell::OnceCell;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::AccessRules;
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
@@ -14,8 +15,10 @@ use crate::context::{Context, Outbox};
 use crate::ids::{BootNonce, GroupId, NodeId};
 use crate::keys::Keys;
 use crate::raft::entry_panic::GroupPanic;
+use crate::raft::job::Job;
 use crate::rng::Rng;
 use crate::settings::Settings;
+use crate::storage::RaftSnapshot;
 use crate::time::Now;
 use crate::timers::Timers;
 
@@ -33,6 +36,15 @@ pub trait Workers: Send + Sync {
     /// Returns the last task of a group, and waits for it if necessary. The machine waits only if it needs the data itself: to back it up or
     /// to set it aside, and for [`Machine::group_data`](crate::machine::Machine::group_data).
     fn take(&self, group: GroupId) -> Box<Task>;
+
+    /// Runs code of a program beside all tasks and other jobs. It may never end, and the machine never waits for it. After it, the driver
+    /// must report [`TasksFinished`](crate::machine::MachineInput::TasksFinished). By default, it runs at once.
+    fn start_job(&self, _group: GroupId, job: Box<dyn FnOnce() + Send>) {
+        job();
+    }
+
+    /// A job calls this with a snapshot that its group will probably store. The driver may write the file now, so that no log waits for it.
+    fn write_ahead(&self, _group: GroupId, _snapshot: &RaftSnapshot) {}
 }
 
 /// What all tasks of a machine share.
@@ -105,6 +117,8 @@ pub(super) struct LentReplica {
     is_lent: bool,
     /// Whether the last [`LentReplica::process`] has left no work.
     is_done: bool,
+    /// Whether a job has ended since then.
+    has_job_ended: Arc<AtomicBool>,
     /// `None`: the machine does all work itself.
     pub(super) workplace: Option<Arc<Workplace>>,
     waiting: VecDeque<ReplicaInput>,
@@ -125,6 +139,7 @@ impl LentReplica {
             task: Box::new(Task { group, replica, inputs: VecDeque::new(), start: None, out, timers, panic: None }).into(),
             is_lent: false,
             is_done: false,
+            has_job_ended: Arc::default(),
             workplace: None,
             waiting: VecDeque::new(),
             waiting_bytes: 0,
@@ -182,14 +197,39 @@ impl LentReplica {
         is_kept
     }
 
-    /// Whether a worker has finished, and its results wait for [`LentReplica::process`].
-    pub(super) fn has_returned(&self) -> bool {
+    pub(super) fn start_job(&mut self, job: Job) {
+        let Some(workplace) = &self.workplace else {
+            job(&|_| ());
+            self.is_done = false;
+            return;
+        };
+        let group = self.group;
+        let workers = Arc::downgrade(&workplace.workers);
+        let has_ended = Arc::clone(&self.has_job_ended);
+        let run = move || {
+            job(&|snapshot| {
+                // A job can outlive its node.
+                if let Some(workers) = workers.upgrade() {
+                    workers.write_ahead(group, snapshot);
+                }
+            });
+            has_ended.store(true, Ordering::Release);
+        };
+        workplace.workers.start_job(group, Box::new(run));
+    }
+
+    /// Whether a worker or a job has finished, and its results wait for [`LentReplica::process`].
+    pub(super) fn has_results(&self) -> bool {
+        if self.is_lent { self.has_returned() } else { self.has_job_ended.load(Ordering::Acquire) }
+    }
+
+    fn has_returned(&self) -> bool {
         self.is_lent && self.workplace.as_ref().is_some_and(|workplace| workplace.workers.has_finished(self.group))
     }
 
     /// Whether a further [`LentReplica::process`] at the same time could do anything.
     pub(super) fn has_work(&self) -> bool {
-        !self.is_done || !self.waiting.is_empty()
+        !self.is_done || !self.waiting.is_empty() || self.has_job_ended.load(Ordering::Acquire)
     }
 
     /// Takes the results of the worker, handles the inputs that wait, and lends the replica if it needs its data. Returns its outputs.
@@ -198,6 +238,8 @@ impl LentReplica {
             return VecDeque::new();
         }
         self.task_mut();
+        // Unlike a store, a swap makes the result of that job visible.
+        self.has_job_ended.swap(false, Ordering::AcqRel);
         let mut task = self.task.take().expect("it is back");
         for transmit in task.timers.transmits.take() {
             ctx.transmit_to(transmit.to, transmit.channel, transmit.message);

@@ -60,9 +60,13 @@ pub(super) struct Backlog<S> {
     pub(super) shortcut: Option<(u64, S)>,
     /// The index of the snapshot that the state has come from.
     pub(super) base: u64,
+    /// See [`RaftGroup::allow_commands`].
+    allowed_bytes: usize,
+    /// See [`RaftGroup::set_hung`].
+    is_hung: bool,
 }
 
-impl<S> Backlog<S> {
+impl<S: StateMachine> Backlog<S> {
     pub(super) fn new(base: u64) -> Self {
         Backlog {
             entries: VecDeque::new(),
@@ -74,6 +78,8 @@ impl<S> Backlog<S> {
             majority: None,
             shortcut: None,
             base,
+            allowed_bytes: 0,
+            is_hung: false,
         }
     }
 
@@ -91,10 +97,16 @@ impl<S> Backlog<S> {
         self.shortcut.as_ref().zip(self.entries.back()).is_some_and(|((index, _), (last, _))| index <= last)
     }
 
+    /// The next entry, unless the replica is stalled at it.
+    fn next_entry(&self) -> Option<&EntryContent> {
+        let (index, entry) = self.entries.front()?;
+        (self.failed != Some(*index) && !self.awaits_state && !self.has_diverged).then_some(entry)
+    }
+
     /// Whether an entry can be applied now.
     pub(super) fn has_work(&self) -> bool {
-        let may_apply = |(index, _): &Entry| self.failed != Some(*index) && !self.awaits_state && !self.has_diverged;
-        self.entries.front().is_some_and(may_apply) || self.can_take_shortcut()
+        let is_allowed = |entry: &EntryContent| !S::RUNS_PROGRAM || self.allowed_bytes > 0 || !matches!(entry, EntryContent::Command(_));
+        self.next_entry().is_some_and(is_allowed) || self.can_take_shortcut()
     }
 
     /// The index to which the state may go back.
@@ -127,7 +139,22 @@ impl From<ReadError> for Halt {
 impl<S: StateMachine> RaftGroup<S> {
     /// Whether the state is behind the log, and will stay so for now.
     pub(crate) fn is_stalled(&self) -> bool {
-        self.backlog.stalled_since.is_some() || self.backlog.awaits_state || self.backlog.has_diverged
+        self.backlog.stalled_since.is_some() || self.backlog.awaits_state || self.backlog.has_diverged || self.backlog.is_hung
+    }
+
+    /// The state of a program gets commands only when the owner allows it, up to about this size. Raft goes on without them.
+    pub(crate) fn allow_commands(&mut self, bytes: usize) {
+        self.backlog.allowed_bytes = bytes;
+    }
+
+    /// Whether committed commands wait only for [`RaftGroup::allow_commands`].
+    pub(crate) fn has_waiting_commands(&self) -> bool {
+        S::RUNS_PROGRAM && self.backlog.next_entry().is_some()
+    }
+
+    /// Whether a call of the program has taken so long that the replica counts as stalled.
+    pub(crate) fn set_hung(&mut self, is_hung: bool) {
+        self.backlog.is_hung = is_hung;
     }
 
     /// Whether the replica is stalled, or its disk cannot take the state of the leader. Other voters must answer its requests.
@@ -136,7 +163,11 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Call this at each tick.
-    pub(super) fn tend_backlog(&mut self) {
+    pub(super) fn tend_backlog(&mut self, now: Time) {
+        // Their senders must wait for the results, and not give up with an unknown outcome.
+        if self.has_waiting_commands() {
+            self.progress_at = now;
+        }
         self.backlog.failed = None;
         self.backlog.checkpoint.take_if(|checkpoint| {
             checkpoint.ticks += 1;
@@ -279,7 +310,10 @@ impl<S: StateMachine> RaftGroup<S> {
     fn apply_encoded(&mut self, bytes: &Bytes, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
         // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
         let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes).map_err(|_| Halt::Unknown)?;
-        if S::HAS_LARGE_STATE && self.backlog.checkpoint.is_none() {
+        if S::RUNS_PROGRAM {
+            // It reads no files, so it needs no checkpoint.
+            self.backlog.allowed_bytes = self.backlog.allowed_bytes.saturating_sub(bytes.len());
+        } else if S::HAS_LARGE_STATE && self.backlog.checkpoint.is_none() {
             self.backlog.checkpoint = self.state.clone().map(|state| Checkpoint { state, applied: Vec::new(), ticks: 0 });
         }
         Ok(self.apply_command(proposal, result, ctx)?)

@@ -71,7 +71,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.backlog.checkpoint = None;
         let can_go_on = self.region_mut().is_some_and(|region| distrust_records(region, difference));
         self.backlog.has_diverged |= !can_go_on;
-        self.snapshot_builder = None;
+        self.discard_coming_snapshot();
         self.raft.withdraw_snapshot();
         if let Some(receiver) = &mut self.receiver {
             receiver.forget_proof();

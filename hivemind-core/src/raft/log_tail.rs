@@ -47,7 +47,12 @@ impl<S: StateMachine> LogTail<'_, S> {
 
     /// The end of the log of this node. `None` like [`Self::final_state`].
     pub(crate) fn end(&self, keys: &dyn Keys) -> Option<LogEnd> {
-        Some(LogEnd { time: self.final_state(keys)?.log_time(), term: self.raft.last_term(), index: self.raft.last_index() })
+        let time = match S::RUNS_PROGRAM {
+            // To apply the commands, the program would have to clone its state.
+            true => self.proposals().iter().map(|proposal| proposal.time).fold(self.state?.log_time(), Ord::max),
+            false => self.final_state(keys)?.log_time(),
+        };
+        Some(LogEnd { time, term: self.raft.last_term(), index: self.raft.last_index() })
     }
 
     /// Applies the entries that are not applied yet to another state. `convert` can change each proposal before.

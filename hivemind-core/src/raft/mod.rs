@@ -47,6 +47,7 @@ pub(crate) mod entry_panic;
 mod file_transfer;
 mod flow_control;
 mod forwarders;
+pub(crate) mod job;
 mod leadership;
 mod log_clock;
 pub(crate) mod log_entry;
@@ -68,6 +69,7 @@ mod recovery;
 mod repair_counts;
 pub(crate) mod replay;
 mod slow_links;
+mod snapshot_job;
 pub(crate) mod snapshot_transfer;
 mod snapshots;
 mod startup;
@@ -98,9 +100,10 @@ pub(crate) use output::GroupOutput;
 use pending_requests::PendingRequests;
 use pending_timer::PendingTimer;
 pub(crate) use raft_node::Progress;
-use raft_node::RaftNode;
+use raft_node::{Offer, RaftNode};
 pub use recovery::{LogEnd, RecoverError};
 pub use repair_counts::RepairCounts;
+use snapshot_job::SnapshotJobs;
 use snapshots::Renewal;
 pub(crate) use snapshots::{EncodedSnapshot, SnapshotBuilder, encode_snapshot};
 pub(crate) use startup::{bootstrap_log, log_of_snapshot};
@@ -143,6 +146,10 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     members: Members,
     /// The snapshot that is being encoded.
     snapshot_builder: Option<SnapshotBuilder<S>>,
+    /// They take its place if the state runs a program.
+    snapshot_jobs: SnapshotJobs,
+    /// See [`RaftGroup::offered_state`].
+    offer: Option<Box<Offer<S>>>,
     /// When a follower last needed a snapshot.
     snapshot_needed_at: Option<Time>,
     files: Option<Arc<dyn Files>>,
@@ -250,7 +257,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 self.persist(number, writes);
             }
         }
-        self.tend_backlog();
+        self.tend_backlog(ctx.now.time);
         self.await_large_frames(ctx);
         self.continue_snapshots(ctx);
         self.tend_comparison(ctx);

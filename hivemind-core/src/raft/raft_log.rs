@@ -210,7 +210,8 @@ impl RaftLog {
 
     /// Stores a snapshot of this node and drops older entries, except for the last `kept` ones, and at most `kept_bytes` of these. Followers that
     /// are slightly behind need them.
-    pub(super) fn compact(&mut self, encoded: EncodedSnapshot, kept: u64, kept_bytes: usize) -> Vec<RaftWrite> {
+    pub(super) fn compact(&mut self, mut encoded: EncodedSnapshot, kept: u64, kept_bytes: usize) -> Vec<RaftWrite> {
+        let stored = encoded.stored.take();
         let digest = encoded.digest;
         let term = self.term_of(encoded.index).expect("applied entries stay in the log until a snapshot covers them");
         let snapshot = snapshot_of(encoded, term);
@@ -222,7 +223,7 @@ impl RaftLog {
             size <= kept_bytes
         });
         let below = index + 1 - kept.min(fitting.count() as u64);
-        let mut writes = vec![snapshot_write(&snapshot)];
+        let mut writes = vec![RaftWrite::Snapshot(stored.unwrap_or_else(|| stored_form(&snapshot)))];
         self.set_snapshot(snapshot, Some(digest));
         self.entry_bytes = bytes(self.entries_above(self.snapshot_index()));
         self.drop_entries(usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
@@ -303,10 +304,24 @@ pub(super) fn protobuf_bytes(message: &impl protobuf::Message) -> Bytes {
 }
 
 pub(super) fn snapshot_write(snapshot: &Snapshot) -> RaftWrite {
+    RaftWrite::Snapshot(stored_form(snapshot))
+}
+
+/// Sets [`EncodedSnapshot::stored`]. `term` is that of its last entry.
+pub(super) fn add_stored_form(encoded: &mut EncodedSnapshot, term: u64) -> &RaftSnapshot {
+    let data = std::mem::take(&mut encoded.data);
+    let snapshot = snapshot_of(EncodedSnapshot { data, configuration: encoded.configuration.clone(), stored: None, ..*encoded }, term);
+    let stored = stored_form(&snapshot);
+    // The buffer has one owner, so this copies nothing.
+    encoded.data = snapshot.data.into();
+    encoded.stored.insert(stored)
+}
+
+fn stored_form(snapshot: &Snapshot) -> RaftSnapshot {
     let metadata = snapshot.get_metadata();
     let mut bytes = snapshot_buffer(snapshot.compute_size() as usize);
     snapshot.write_to_vec(&mut bytes).expect("raft-rs messages have no required fields");
-    RaftWrite::Snapshot(RaftSnapshot { index: metadata.index, term: metadata.term, bytes: bytes.into() })
+    RaftSnapshot { index: metadata.index, term: metadata.term, bytes: bytes.into() }
 }
 
 pub(super) fn log_write(hard_state: Option<&HardState>, entries: &[Entry]) -> RaftWrite {
@@ -384,7 +399,7 @@ mod tests {
 
     fn encoded(index: u64, size: usize) -> EncodedSnapshot {
         let configuration = Configuration::of_voters(BTreeSet::from([id(1)]));
-        EncodedSnapshot { index, configuration, data: vec![0; size], digest: Digest256([0; 32]) }
+        EncodedSnapshot { index, configuration, data: vec![0; size], digest: Digest256([0; 32]), stored: None }
     }
 
     /// A log with a snapshot at index 1, and the entries 2 to 11 of 100 bytes each.

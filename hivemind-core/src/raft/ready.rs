@@ -134,7 +134,7 @@ impl<S: StateMachine> RaftGroup<S> {
         let later_entries = std::mem::take(&mut self.backlog.entries);
         self.backlog = Backlog::new(index);
         self.backlog.entries = later_entries;
-        self.snapshot_builder = None;
+        self.discard_coming_snapshot();
         self.comparison.on_snapshot(self.raft.last_index().max(index));
         self.outputs.push_back(GroupOutput::SnapshotInstalled);
         let decided: Vec<(ProposalId, S::Outcome)> =

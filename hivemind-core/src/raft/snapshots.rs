@@ -9,6 +9,7 @@ use std::time::Duration;
 use hivemind_records::store::{File, Files};
 
 use super::configuration::Configuration;
+use super::job::Job;
 use super::raft_log::snapshot_buffer;
 use super::state_transfer::StateReceiver;
 use super::{RaftGroup, SnapshotEncoder, StateMachine};
@@ -20,6 +21,7 @@ use crate::message::GroupMessage;
 use crate::node_message::PeerMessage;
 use crate::rng::split_mix;
 use crate::settings::RaftSettings;
+use crate::storage::RaftSnapshot;
 use crate::time::Time;
 
 /// The number of bytes that are encoded at a time. This takes about a millisecond.
@@ -91,6 +93,8 @@ pub(crate) struct EncodedSnapshot {
     pub(crate) configuration: Configuration,
     pub(crate) data: Vec<u8>,
     pub(crate) digest: Digest256,
+    /// Its form on the disk, if a job has made that already. The copy takes long for a large state.
+    pub(crate) stored: Option<RaftSnapshot>,
 }
 
 impl<S: StateMachine> SnapshotBuilder<S> {
@@ -116,7 +120,13 @@ impl<S: StateMachine> SnapshotBuilder<S> {
     }
 
     pub(crate) fn finish(self) -> EncodedSnapshot {
-        EncodedSnapshot { index: self.index, configuration: self.configuration, data: self.bytes, digest: self.hasher.digest() }
+        EncodedSnapshot {
+            index: self.index,
+            configuration: self.configuration,
+            data: self.bytes,
+            digest: self.hasher.digest(),
+            stored: None,
+        }
     }
 }
 
@@ -141,6 +151,10 @@ impl<S: StateMachine> RaftGroup<S> {
         if is_needed || self.raft.is_sending_snapshot() {
             self.snapshot_needed_at = Some(ctx.now.time);
         }
+        // Its snapshot may be the needed one. If not, the follower asks again.
+        if self.finish_snapshot_job(ctx) {
+            return;
+        }
         let behind = self.raft.applied_index().saturating_sub(self.raft.snapshot_index());
         let entry_bytes = self.raft.entry_bytes();
         // A snapshot of a large state must be worth its time.
@@ -148,14 +162,17 @@ impl<S: StateMachine> RaftGroup<S> {
         // A state with files waits a little for the moment at which its snapshot is small.
         let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES * 2 };
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
-        let is_due = is_needed || self.renewal.is_due || (is_due && is_worthwhile);
+        let is_log_long = is_due && is_worthwhile;
+        let is_urgent = is_needed || self.renewal.is_due;
+        let is_due = match S::RUNS_PROGRAM {
+            true => self.snapshot_jobs.is_due(is_urgent, is_log_long, entry_bytes, ctx.now.time),
+            false => is_urgent || is_log_long,
+        };
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
         if !is_new || !is_due || self.snapshot_builder.is_some() {
             return;
         }
         let Some(state) = &self.state else { return };
-        let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
-        let files = self.handles_of(state);
         // The same index is only encoded again for a follower, and is not stored.
         let erases_log = behind > 0 && std::mem::take(&mut self.renewal.erases_log);
         self.renewal.is_due &= behind == 0;
@@ -163,10 +180,48 @@ impl<S: StateMachine> RaftGroup<S> {
         if erases_log {
             self.renewal.erased = (ctx.now.time, state.position());
         }
+        if S::RUNS_PROGRAM {
+            let term = self.raft.term_of_next_snapshot();
+            return self.snapshot_jobs.start(state.clone(), self.raft.applied_index(), term, erases_log, ctx.now.time);
+        }
+        let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
+        let files = self.handles_of(state);
         self.backlog.checkpoint = None;
         self.snapshot_builder =
             Some(SnapshotBuilder { bytes, files, erases_log, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
         self.continue_snapshot(ctx);
+    }
+
+    /// Stores the snapshot of a job that has ended. Returns whether one has.
+    fn finish_snapshot_job(&mut self, ctx: &Context<'_>) -> bool {
+        let Some((snapshot, erases_log)) = self.snapshot_jobs.finish(ctx.now.time) else { return false };
+        match snapshot {
+            // A snapshot of the leader may be on its way to the disk.
+            Some(snapshot) if snapshot.index >= self.raft.snapshot_index() && self.raft.is_installed() => {
+                self.store_snapshot(snapshot, erases_log, ctx);
+            }
+            _ => {
+                self.renewal.is_due |= erases_log;
+                self.renewal.erases_log |= erases_log;
+            }
+        }
+        true
+    }
+
+    /// The snapshot that is being encoded must not be stored.
+    pub(super) fn discard_coming_snapshot(&mut self) {
+        self.snapshot_builder = None;
+        self.snapshot_jobs.discard();
+    }
+
+    /// A job that the owner must run.
+    pub(crate) fn take_job(&mut self) -> Option<Job> {
+        self.snapshot_jobs.unstarted.take()
+    }
+
+    /// Set if the state of a program gets no snapshot, or is near its limit. `title` names it.
+    pub(crate) fn snapshot_problem(&self, title: &str, now: Time) -> Option<String> {
+        self.snapshot_jobs.problem(title, self.raft.state_bytes() - self.raft.entry_bytes(), S::MAX_SNAPSHOT_BYTES, now)
     }
 
     /// The number of entries until the next snapshot. It differs between voters, so that they do not create snapshots
@@ -192,13 +247,16 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         self.raft.set_snapshot_files(std::mem::take(&mut builder.files));
-        if builder.index == self.raft.snapshot_index() {
-            return self.raft.restore_snapshot(builder.finish());
+        let erases_log = builder.erases_log;
+        self.store_snapshot(builder.finish(), erases_log, ctx);
+    }
+
+    fn store_snapshot(&mut self, snapshot: EncodedSnapshot, erases_log: bool, ctx: &Context<'_>) {
+        if snapshot.index == self.raft.snapshot_index() {
+            return self.raft.restore_snapshot(snapshot);
         }
         let entries = Self::snapshot_entries(&ctx.settings.raft);
-        let erases_log = builder.erases_log;
-        let (number, mut writes) =
-            self.raft.store_snapshot(builder.finish(), entries / KEPT_FRACTION, entries * MAX_KEPT_FACTOR, ctx.now.time);
+        let (number, mut writes) = self.raft.store_snapshot(snapshot, entries / KEPT_FRACTION, entries * MAX_KEPT_FACTOR, ctx.now.time);
         if erases_log {
             writes.extend(self.raft.erase_covered_entries());
         }
@@ -210,7 +268,8 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.snapshot_needed_at.is_none_or(|needed| now.since(needed) > SNAPSHOT_RETENTION) {
             self.raft.release_large_snapshot();
         }
-        let needed_after = self.snapshot_builder.as_ref().map(|builder| builder.index).or(self.backlog.checkpoint_index());
+        let encoded = self.snapshot_builder.as_ref().map(|builder| builder.index).or(self.snapshot_jobs.index());
+        let needed_after = encoded.or(self.backlog.checkpoint_index());
         self.raft.release_entries(needed_after.unwrap_or(self.raft.applied_index()));
     }
 
@@ -336,7 +395,8 @@ impl<S: StateMachine> RaftGroup<S> {
             self.release_log(ctx.now.time);
         }
         self.continue_transfer(ctx);
-        if let Some((from, request)) = self.raft.retry_chunk_request(ctx.now.time) {
+        let reminder = self.offer.as_ref().map(|offer| (offer.from, offer.reminder()));
+        if let Some((from, request)) = reminder.or_else(|| self.raft.retry_chunk_request(ctx.now.time)) {
             self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx);
         }
     }

@@ -25,6 +25,7 @@ use super::pending_requests::PendingRequests;
 use super::pending_timer::PendingTimer;
 use super::raft_log::{self, RaftLog};
 use super::raft_node::RaftNode;
+use super::snapshot_job::SnapshotJobs;
 use super::snapshots::Renewal;
 use super::{BOOTSTRAP_POSITION, RaftGroup, RecoverError, RepairCounts, StateMachine, encode_snapshot, recovery};
 use crate::context::Context;
@@ -124,6 +125,8 @@ impl<S: StateMachine> RaftGroup<S> {
             outputs: VecDeque::new(),
             members: Members::default(),
             snapshot_builder: None,
+            snapshot_jobs: SnapshotJobs::new(ctx.now.time),
+            offer: None,
             snapshot_needed_at: None,
             files: None,
             receiver: None,

@@ -29,7 +29,7 @@ pub(crate) trait StateMachine: Clone {
     /// What an entry changed.
     type Event;
     /// Encodes the state in parts.
-    type Encoder: SnapshotEncoder;
+    type Encoder: SnapshotEncoder + Send + 'static;
 
     /// Whether the owner also learns the voters and learners from another source, and passes them to
     /// [`RaftGroup::observe_members`](super::RaftGroup::observe_members). If not, the owner must pass on only messages of nodes

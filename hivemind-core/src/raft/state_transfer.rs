@@ -80,12 +80,17 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.accepts_raft_from(from) {
             return Err("a snapshot from a node that is not a voter or learner");
         }
+        // If each new offer replaced the one that is being restored, a slow restore might never end.
+        if self.offer.is_some() {
+            return Ok(());
+        }
         // Only the first chunk of a snapshot has a head.
         let receiver = self.receiver.as_mut().filter(|_| chunk.head.is_empty());
         let is_of_file = receiver.is_some_and(|receiver| receiver.files.add_chunk(chunk, ctx.now.time) || chunk.offset == 0);
         match if is_of_file { Ok(Received::Nothing) } else { self.raft.receive_chunk(from, chunk, ctx.now.time) } {
             Ok(Received::Nothing) => {}
             Ok(Received::Request(request)) => self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx),
+            Ok(Received::Complete(offer)) if S::RUNS_PROGRAM => self.offer = Some(offer),
             Ok(Received::Complete(offer)) => self.take_offer(offer, ctx),
             Err(ChunkError::Invalid(reason)) => return Err(reason),
             Err(ChunkError::Unknown(data)) => self.stop(data),
@@ -93,6 +98,19 @@ impl<S: StateMachine> RaftGroup<S> {
         self.contacts.record(from, self.raft.leader(), ctx.now.time);
         self.continue_transfer(ctx);
         Ok(())
+    }
+
+    /// The state of a program that the leader has sent. The owner lets the program restore it, and then calls [`RaftGroup::accept_offer`].
+    /// So a program that cannot read it keeps its own data, and does not become a voter.
+    pub(crate) fn offered_state(&self) -> Option<&S> {
+        self.offer.as_ref().map(|offer| &offer.state)
+    }
+
+    pub(crate) fn accept_offer(&mut self, ctx: &mut Context<'_>) {
+        if let Some(offer) = self.offer.take() {
+            self.take_offer(offer, ctx);
+            self.continue_transfer(ctx);
+        }
     }
 
     fn take_offer(&mut self, offer: Box<Offer<S>>, ctx: &Context<'_>) {

@@ -245,6 +245,11 @@ impl Readers {
         due
     }
 
+    /// The replica worked on its queries at this time, although it gave no answer.
+    pub(crate) fn on_progress(&mut self, at: Time) {
+        self.answered_at = self.answered_at.max(at);
+    }
+
     /// The response to an inquiry. `cut_off` is the time since the last message of a leader.
     pub(crate) fn statuses(&mut self, id: ReaderId, numbers: Vec<u64>, cut_off: Duration, now: Time) -> Vec<(u64, Status)> {
         let reader = self.readers.entry(id).or_default();

@@ -33,7 +33,7 @@ struct Group {
 
 fn snapshot(index: u64) -> EncodedSnapshot {
     let configuration = Configuration::of_voters(BTreeSet::from([LEADER, id(2), SLOW]));
-    EncodedSnapshot { index, configuration, data: vec![0], digest: Digest256([0; 32]) }
+    EncodedSnapshot { index, configuration, data: vec![0], digest: Digest256([0; 32]), stored: None }
 }
 
 impl Group {

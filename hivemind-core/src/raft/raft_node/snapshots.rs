@@ -40,6 +40,11 @@ impl<S: StateMachine> Offer<S> {
         self.message.term
     }
 
+    /// A request behind the end of the snapshot. It tells the sender that the transfer goes on, and gets no answer.
+    pub(in crate::raft) fn reminder(&self) -> SnapshotChunkRequest {
+        SnapshotChunkRequest { digest: self.digest, offset: self.message.get_snapshot().data.len() as u64 }
+    }
+
     /// Call this after the state has got the files of this node.
     pub(in crate::raft) fn encode_again(&mut self) {
         self.message.mut_snapshot().data = encode_snapshot(self.state.clone(), self.index()).data.into();
@@ -204,6 +209,11 @@ impl<S: StateMachine> RaftNode<S> {
         for node in overdue {
             self.report_unreachable(node);
         }
+    }
+
+    /// The term of the last applied entry, unless the snapshot covers that.
+    pub(in crate::raft) fn term_of_next_snapshot(&self) -> Option<u64> {
+        if self.applied_index > self.snapshot_index() { self.raft.store().term_of(self.applied_index) } else { None }
     }
 
     /// Whether a follower needs a newer snapshot than the existing one. Resets the flag.
