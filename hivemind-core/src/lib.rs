@@ -57,14 +57,17 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 pub mod internal {
     pub use crate::copies::stored_copy::FoundLog;
     pub use crate::groups::health::surveyed_comparisons;
+    pub use crate::groups::history::with_required_version;
+    pub use crate::groups::json_digest::{dropped_values, json_hash};
     pub use crate::groups::program::{GRANTED_STREAM, StateMark};
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic};
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::source::{Source, SourceState};
+    pub use crate::machine::interface::stop_readiness::is_ready_to_stop;
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
-    pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict};
+    pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
     pub use crate::raft::log_loss::{EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above};
     pub use crate::raft::replay::EntryFault;

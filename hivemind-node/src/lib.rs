@@ -9,10 +9,12 @@ pub mod runs;
 
 #[doc(inline)]
 pub use hivemind_core::{
+    groups::CommandContext,
     ids::{NodeId, NodeName, Position, SectionKind, Seq},
     machine::{HaltReason, Phase, Status},
     role::{Apply, InstalledRole, Publisher, Role, RoleContext, RoleSpec, RoleStatus},
     settings::Settings,
+    time::Timestamp,
     view::{Condition, View, ViewChanges},
     wire::{
         access::{CredentialId, Label, NodePermissions, Right, RolePermissions},
@@ -35,7 +37,7 @@ pub use hivemind_runtime::testing;
 pub use hivemind_runtime::{
     AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest,
     MembershipError, NewCredential, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated,
-    RoleReport, SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError, StopReason,
+    RoleReport, SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError, StateMachineVersion, StopReason,
 };
 #[doc(hidden)]
 pub use hivemind_runtime::{CaRotationError, CopyStatus, RecoveryKey, RecoveryStatement, RecoveryTextError};

@@ -8,6 +8,7 @@ use super::channel::{
     Batch, BatchInquiry, BatchOutcome, ChannelMessage as _, Form, Item, ItemWriter, MAX_REQUEST_TIME, Outcomes, Request, Response, Seen,
     Status,
 };
+use super::history::split_required_version;
 use super::replicated_state::ReplicatedState;
 use super::{Access, AccessRules, ReplicatedData};
 use crate::context::Context;
@@ -26,6 +27,8 @@ pub(super) struct Admission {
     pub(super) is_disk_full: bool,
     /// Whether a voter with more room is about to lead. A command for which this node lacks the room waits for that.
     pub(super) awaits_successor: bool,
+    /// See [`Versions::delays_commands`](super::versions::Versions::delays_commands).
+    pub(super) awaits_version: bool,
 }
 
 /// Why the commands of a batch were not checked.
@@ -69,6 +72,9 @@ impl Admission {
         // Its sender repeats it, perhaps to the next leader.
         const LATER: Unchecked = Unchecked::Refused(NotApplied::NoLeader);
         let state = group.state().filter(|_| !group.is_stalled()).ok_or(LATER)?;
+        if self.awaits_version {
+            return Err(LATER);
+        }
         if group.held().map(|batch| batch.commands.len()).sum::<usize>() > MAX_HELD_BYTES {
             return Err(Unchecked::Refused(NotApplied::Busy));
         }
@@ -81,7 +87,7 @@ impl Admission {
         let mut refusals = Vec::new();
         let mut known_access = None;
         for (place, item) in proposal.command.items().enumerate() {
-            let Item::Body(command) = item else { continue };
+            let Item::Body(mut command) = item else { continue };
             let credential = proposal.command.credential(place);
             let access = match known_access {
                 Some((known, access)) if known == credential => access,
@@ -89,6 +95,18 @@ impl Admission {
                 _ => self.rules.access(proposal.id.node, credential).ok_or(LATER)?.with_keys(ctx.keys),
             };
             known_access = Some((credential, access));
+            if D::RUNS_PROGRAM {
+                let (required, body) = split_required_version(&command);
+                if required > state.version() {
+                    // The rise may be in the log already, and the sender may have seen it.
+                    if required <= D::VERSION && !(group.is_established() && group.has_applied_all()) {
+                        return Err(LATER);
+                    }
+                    refusals.push((place, version_refusal(required, state.version(), group.has_digests)));
+                    continue;
+                }
+                command = body;
+            }
             let checked = match self.check(&state.data, &command, &access, ctx) {
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if self.awaits_successor => return Err(LATER),
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => return Err(Unchecked::NeedsData),
@@ -123,6 +141,12 @@ impl Admission {
 /// Whether an entry that is not applied has the number of this batch. Its sender may have had another id then.
 fn may_repeat_entry<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>, proposal: &Proposal<Batch>) -> bool {
     group.log_tail().proposals().iter().any(|entry| entry.id.counter == proposal.id.counter)
+}
+
+fn version_refusal(required: u32, current: u32, can_rise: bool) -> GroupOutcome {
+    let advice = if can_rise { "run the new program on all its voters" } else { "finish the upgrade of the cluster to hivemind 0.1.3" };
+    let text = format!("the command needs version {required} of the state machine, which has version {current}; first {advice}");
+    GroupOutcome::Denied { result: text.into() }
 }
 
 /// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If no command remains, the log gets nothing.

@@ -15,6 +15,8 @@ pub(super) struct Environment {
     pub(super) workplace: Option<Arc<Workplace>>,
     pub(super) access_rules: AccessRules,
     pub(super) is_disk_full: bool,
+    /// See [`Groups::prepare_stop`](super::Groups::prepare_stop).
+    pub(super) is_stopping: bool,
     /// See [`Groups::set_differing_ends`](super::Groups::set_differing_ends).
     pub(super) differing_ends: BTreeMap<GroupId, LogEnd>,
     /// Why the logs cannot be used now, although they may be intact.

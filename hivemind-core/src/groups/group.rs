@@ -12,12 +12,13 @@ use super::silent_hosts::SilentHosts;
 use super::worker::LentReplica;
 use super::{AccessRules, GroupsOutput, InstalledGroup};
 use crate::context::Context;
+use crate::error::UnknownData;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
-use crate::raft::LogLoss;
 use crate::raft::entry_panic::{GroupPanic, way_out};
 use crate::raft::message_validation::is_from_leader;
+use crate::raft::{LogLoss, RecoverError};
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Time};
@@ -226,8 +227,17 @@ impl Group {
     }
 
     pub(super) fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) {
-        if let Some(Err(error)) = self.run(|replica| replica.recover(node, log, seed, ctx)) {
-            self.fail(error.to_string());
+        match self.run(|replica| replica.recover(node, log, seed, ctx)) {
+            Some(Err(RecoverError::Unknown(data))) => self.fail_at(data),
+            Some(Err(error)) => self.fail(error.to_string()),
+            Some(Ok(())) | None => {}
+        }
+    }
+
+    fn fail_at(&mut self, data: UnknownData) {
+        match self.id.is_state_machine() {
+            true => self.fail("it has a later version than this program supports, so this host needs the newer program".to_owned()),
+            false => self.fail(RecoverError::Unknown(data).to_string()),
         }
     }
 
@@ -360,7 +370,7 @@ impl Group {
             ReplicaOutput::OtherHistory => self.outputs.push_back(GroupsOutput::OtherHistory),
             ReplicaOutput::Job(job) => self.replica.start_job(job),
             ReplicaOutput::Failed(error) => self.fail(error),
-            ReplicaOutput::UnknownData(data) => self.fail(data.to_string()),
+            ReplicaOutput::UnknownData(data) => self.fail_at(data),
             ReplicaOutput::Answer { asker, answer } => self.serve(|requests, place| requests.answer(asker, answer, place, ctx)),
             ReplicaOutput::Unanswered { request, query } => self.requests.ask_others(request, query, ctx),
             ReplicaOutput::Differs(end, data) => self.outputs.push_back(GroupsOutput::Differs { group: self.id, end, data }),

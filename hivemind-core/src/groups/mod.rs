@@ -30,9 +30,12 @@ mod failures;
 mod frozen_copy;
 mod group;
 pub(crate) mod health;
+pub(crate) mod history;
 mod installed_group;
 mod installed_lifecycle;
+pub(crate) mod json_digest;
 mod leader_moves;
+mod orderly_stop;
 mod overview;
 pub(crate) mod program;
 mod region_lifecycle;
@@ -42,6 +45,7 @@ mod replica_slot;
 mod replicated_state;
 mod requests;
 mod silent_hosts;
+mod versions;
 mod voter_changes;
 mod worker;
 
@@ -52,7 +56,7 @@ use bytes::Bytes;
 pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
 use hivemind_records::internal::KnownDate;
-pub use hivemind_records::replicated_data::ReplicatedData;
+pub use hivemind_records::replicated_data::{CommandContext, ReplicatedData};
 use hivemind_records::store::{FileId, Files};
 
 use self::channel::Query;
@@ -306,7 +310,22 @@ impl Groups {
         group.handle_message(from, message, ctx)
     }
 
+    /// See [`MachineInput::PrepareStop`](crate::machine::MachineInput::PrepareStop).
+    pub(crate) fn prepare_stop(&mut self) {
+        self.environment.is_stopping = true;
+        for (&id, group) in &mut self.groups {
+            if group.replica.status.delays_stop {
+                group.replica.push(ReplicaInput::PrepareStop);
+                self.changed.insert(id);
+            }
+        }
+    }
+
     pub(crate) fn handle_tick_timer(&mut self, id: GroupId, ctx: &mut Context<'_>) {
+        // A replica may have started since.
+        if self.environment.is_stopping {
+            self.prepare_stop();
+        }
         if let Some(Group { members, spare, name, replica, .. }) = self.groups.get(&id) {
             let stays_voter = members.get(&ctx.node) == Some(&VotingStatus::Voter);
             self.leader_preferences.claim(id, &replica.status, stays_voter && !self.environment.is_disk_full, ctx);

@@ -137,6 +137,10 @@ impl<'a> Overview<'a> {
         self.replica(id)?.progress
     }
 
+    pub(crate) fn is_ready_to_stop(self) -> bool {
+        self.groups.values().all(|group| !group.replica.status.delays_stop)
+    }
+
     pub(crate) fn awaits_mend(self, id: GroupId) -> bool {
         self.active_replica(id).is_some_and(|status| status.awaits_mend)
     }

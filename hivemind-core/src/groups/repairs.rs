@@ -90,10 +90,16 @@ impl Repairs {
                 PeerMessage::Question { number, question }.send(id, to, ctx);
             }
         }
-        let Some(region) = group.state().and_then(S::region) else { return };
+        let region = group.state().and_then(S::region);
+        // Other data has no files to repair. It is only replaced as a whole.
+        if region.is_none() && !group.has_diverged() {
+            self.leader_requests = 0;
+            return group.await_state(false);
+        }
         let other_leader = group.leader().filter(|_| may_ask && !group.is_leader());
-        let source = other_leader.filter(|leader| group.has_diverged() || self.repair.needs_state_of(*leader, region, situation));
-        let ahead = self.repair.voters_ahead(region, situation).collect();
+        let needs_state_of = |leader| region.is_some_and(|region| self.repair.needs_state_of(leader, region, situation));
+        let source = other_leader.filter(|leader| group.has_diverged() || needs_state_of(*leader));
+        let ahead: BTreeSet<NodeId> = region.map(|region| self.repair.voters_ahead(region, situation).collect()).unwrap_or_default();
         // A replica that is stalled anyway goes on if its data returns.
         group.await_state(source.is_some() && group.stalled_since().is_none());
         if ctx.now.time < self.next_attempt {

@@ -65,6 +65,8 @@ pub(super) enum ReplicaInput {
     RequestTimer,
     /// The files of the log or of the snapshot are damaged.
     RewriteLog,
+    /// See [`OrderlyStop`](super::orderly_stop::OrderlyStop).
+    PrepareStop,
     /// What this node knows about the date.
     Date(KnownDate),
     /// As the leader, let this voter lead, if it can.
@@ -91,7 +93,7 @@ impl ReplicaInput {
             ReplicaInput::Message { message, .. } => {
                 matches!(message, GroupMessage::SnapshotChunk(_) | GroupMessage::SnapshotChunkRequest(_))
             }
-            ReplicaInput::Date(_) => true,
+            ReplicaInput::Date(_) | ReplicaInput::PrepareStop => true,
             input => matches!(
                 input,
                 ReplicaInput::Peer { .. }
@@ -154,6 +156,8 @@ pub(super) struct ReplicaStatus {
     pub(super) is_stalled: bool,
     /// See [`RaftGroup::awaits_mend`].
     pub(super) awaits_mend: bool,
+    /// Whether an orderly stop of the node must wait for the replica.
+    pub(super) delays_stop: bool,
     /// See [`RaftGroup::loss`].
     pub(super) loss: Option<LogLoss>,
     /// See [`RaftGroup::oldest_log_write`].

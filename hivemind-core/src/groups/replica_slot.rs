@@ -14,10 +14,12 @@ use super::admission::{Admission, Inquiry};
 use super::clock_guard::ClockGuard;
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
+use super::orderly_stop::OrderlyStop;
 use super::program::ProgramRunner;
 use super::repairs::{self, Repairs};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
 use super::replicated_state::ReplicatedState;
+use super::versions::Versions;
 use super::{AccessRules, CopyProgress, ReplicatedData, leader_moves, voter_changes};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId, ProposalId};
@@ -25,6 +27,7 @@ use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::GroupRequest;
 use crate::node_message::PeerMessage;
+use crate::node_message::comparison::ComparisonMessage;
 use crate::raft::entry_panic::GroupPanic;
 use crate::raft::{
     DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
@@ -69,6 +72,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     /// The last [`ReplicatedData::begin_term_command`] of this node, its term, and when it was proposed.
     begin_term: Option<(ProposalId, u64, Now)>,
     clock_guard: ClockGuard,
+    versions: Versions,
+    orderly_stop: OrderlyStop,
     /// A proposal whose check needs the data.
     unchecked: Option<GroupOutput<ReplicatedState<D>>>,
     changes: DataChanges<D::Topic>,
@@ -98,6 +103,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             membership_round: 0,
             begin_term: None,
             clock_guard: ClockGuard::default(),
+            versions: Versions::default(),
+            orderly_stop: OrderlyStop::default(),
             unchecked: None,
             changes: DataChanges::None,
             problems: Arc::default(),
@@ -204,6 +211,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             format!("this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room")
         };
         let of_difference = group.agreeing_voters().map(|_| {
+            if D::RUNS_PROGRAM {
+                return format!("an operator has chosen another copy of the state machine {name}; this host fetches it as soon as its voter leads");
+            }
             format!(
                 "the copy of the region {name} on this host differs from those of the other voters; the host fetches what differs by itself, \
                  as soon as one of them leads. Check its disk and its memory"
@@ -366,6 +376,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.changes = DataChanges::None;
         self.problems = Arc::default();
         self.repairs = Repairs::default();
+        self.versions = Versions::default();
+        self.orderly_stop = OrderlyStop::default();
         self.damage = None;
         self.copy_problem = None;
         self.outputs.retain(|output| {
@@ -461,7 +473,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
-        self.admission = Admission { rules: rules.clone(), is_disk_full, awaits_successor: false };
+        self.admission = Admission { rules: rules.clone(), is_disk_full, awaits_successor: false, awaits_version: false };
         if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
             group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
         }
@@ -471,6 +483,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
+        if self.orderly_stop.ignores(&input) {
+            return self.give_up(input.asker());
+        }
         let Some(group) = &mut self.group else { return self.give_up(input.asker()) };
         self.clock_guard.note_jump(group, &self.admission.rules, ctx);
         match input {
@@ -487,6 +502,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     group.continue_after_loss(|state| state.begin_generation(1), ctx);
                 }
                 group.handle_tick_timer(ctx);
+                // A leader whose copy an operator has rejected just now must log that before it hands over.
+                self.versions.log_choice(group, ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
                 self.tend_room(ctx);
                 let led = self.group.as_ref().filter(|group| group.is_leader()).and_then(RaftGroup::state);
@@ -496,6 +513,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 self.begin_term(ctx);
                 self.propose_due_command(ctx);
                 self.answer_queries(ctx);
+            }
+            ReplicaInput::PrepareStop => self.orderly_stop.begin(group, ctx),
+            ReplicaInput::Comparison { from, message: ComparisonMessage::Supports { version } } => {
+                self.versions.on_announcement(from, version, ctx.now.time)
             }
             ReplicaInput::Comparison { from, message } => group.handle_comparison(from, message, ctx),
             ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
@@ -521,6 +542,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         while std::mem::take(&mut has_appended) {
             self.begin_term(ctx);
             let Some(group) = &mut self.group else { return true };
+            match self.orderly_stop {
+                OrderlyStop::Running => self.versions.tend(self.id, group, ctx),
+                _ => self.orderly_stop.advance(group, ctx),
+            }
             if D::RUNS_PROGRAM {
                 self.program.begin_turn(group, may_use_data, &mut self.outputs, ctx);
             }
@@ -541,6 +566,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     GroupOutput::Proposed { proposal, deadline } => {
                         self.disk_room.measure(group, self.files.as_deref(), self.admission.is_disk_full);
                         self.admission.awaits_successor = self.disk_room.awaits_successor(group, &self.admission.rules, ctx);
+                        self.admission.awaits_version = self.versions.delays_commands(group, ctx.now.time);
                         if let Some(proposal) = self.admission.admit(group, proposal, may_use_data, ctx) {
                             self.unchecked = Some(GroupOutput::Proposed { proposal, deadline });
                             return false;
@@ -595,7 +621,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             room_beside_leader: group.leader().map(|leader| self.disk_room.compare_with(leader)),
             repair_counts: group.repair_counts,
             is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
-            comparison: group.comparison_status(),
+            comparison: self.versions.status(group),
+            delays_stop: D::RUNS_PROGRAM && self.orderly_stop != OrderlyStop::Ready,
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
             jumps: self.clock_guard.status(group),

@@ -9,10 +9,11 @@ use hivemind_records::store::{File, FileBacked, FileId, ReadError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::ReplicatedData;
 use super::channel::{
     self, Batch, BatchMessage, BatchOutcome, DuplicateFilter, Form, Head, Item, ItemWriter, MAX_COMMAND_BYTES, Outcomes, Seen,
 };
+use super::history::{self, History, HistoryEntry, split_required_version};
+use super::{CommandContext, ReplicatedData};
 use crate::bounded_map::BoundedMap;
 use crate::frame::Channel;
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
@@ -26,7 +27,9 @@ use crate::wire::codec;
 use crate::wire::command::Proposal;
 
 /// The version of the snapshot format.
-const VERSION: u8 = 2;
+const VERSION: u8 = 3;
+/// The version without a [`History`]. Only the state machine of a program has one, and only with the feature `v0-1-3`.
+const SECOND_VERSION: u8 = 2;
 /// The version without the filter of duplicates. A group writes it until it has applied a batch.
 const FIRST_VERSION: u8 = 1;
 /// The number of outcomes to remember, to recognize duplicates of single commands.
@@ -62,6 +65,9 @@ struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>
     /// The sum of the hashes of all results since this node has loaded the state.
     #[serde(skip)]
     result_effects: u64,
+    /// It follows the batches in a snapshot.
+    #[serde(skip)]
+    history: Option<History>,
 }
 
 /// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
@@ -101,7 +107,12 @@ fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replicati
             if !batches.is_consistent() {
                 return Err(SnapshotError::Inconsistent("its counters differ from its recent batches"));
             }
-            Ok((Replication { batches, ..replication }, &rest[read..]))
+            let rest = &rest[read..];
+            if *version == SECOND_VERSION {
+                return Ok((Replication { batches, ..replication }, rest));
+            }
+            let (history, read) = codec::decode_prefix::<History, MAX_REPLICATION_BYTES>(rest).map_err(SnapshotError::Malformed)?;
+            Ok((Replication { batches, history: Some(history), ..replication }, &rest[read..]))
         }
         found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),
     }
@@ -118,6 +129,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
             configuration: Configuration::of_voters(voters.clone()),
             batches: DuplicateFilter::default(),
             result_effects: 0,
+            history: None,
         };
         ReplicatedState { data, replication }
     }
@@ -151,9 +163,76 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         &self.replication.batches
     }
 
+    pub(super) fn history(&self) -> Option<&History> {
+        self.replication.history.as_ref()
+    }
+
+    /// The version that the log has fixed for the next command.
+    pub(super) fn version(&self) -> u32 {
+        self.history().map_or(history::FIRST_VERSION, |history| history.version)
+    }
+
+    /// Whether a node has logged other results than this copy has.
+    pub(super) fn contradicts(&self, node: NodeId) -> bool {
+        self.history().is_some_and(|history| history.contradicts(node))
+    }
+
+    /// The leader of a program's state machine proposes nothing else itself.
+    fn is_history_entry(proposal: &Proposal<Batch>) -> bool {
+        D::RUNS_PROGRAM && RaftGroup::<Self>::is_internal(proposal.id)
+    }
+
+    /// `None` if only a later program can apply it.
+    fn decode_history_entry(proposal: &Proposal<Batch>) -> Option<HistoryEntry> {
+        match codec::decode::<HistoryEntry, MAX_COMMAND_BYTES>(&proposal.command.commands).ok()? {
+            HistoryEntry::Version(version) if version > D::VERSION => None,
+            entry => Some(entry),
+        }
+    }
+
+    fn apply_history_entry(&mut self, proposal: &Proposal<Batch>) -> GroupOutcome {
+        // A replica stops before such an entry. A recovery reports the panic, as it does for an unknown command.
+        let entry = Self::decode_history_entry(proposal).expect("this program must support the version of the state machine");
+        let Replication { position, history, .. } = &mut self.replication;
+        let history = history.get_or_insert_with(|| History::starting_at(*position));
+        match entry {
+            HistoryEntry::Version(version) => {
+                while history.version < version {
+                    history.version += 1;
+                    // The data may change, so a linearizable read must wait for this.
+                    *position = position.next();
+                    self.data.begin_version(history.version);
+                }
+            }
+            HistoryEntry::Results { latest, at_last_entry } => history.check_results(proposal.id.node, latest, at_last_entry),
+            HistoryEntry::Accepted => history.accept(),
+        }
+        GroupOutcome::Applied { position: *position, result: Bytes::new() }
+    }
+
+    fn apply_to_program(&mut self, command: &Bytes) -> Vec<u8> {
+        let position = self.replication.position.next();
+        let context = CommandContext::new(position.0, self.replication.log_time, self.version());
+        let (required, command) = split_required_version(command);
+        debug_assert!(required <= context.version(), "the leader refuses a command that is too new");
+        let (result, hash) = self.data.apply_with(&command, context);
+        self.replication.position = position;
+        if let Some(history) = &mut self.replication.history {
+            history.add_result(position, hash);
+        }
+        result
+    }
+
     fn apply_commands(&mut self, commands: &[Bytes], time: Timestamp, mut on_result: impl FnMut(&[u8])) -> Result<(), ReadError> {
+        self.replication.log_time = self.replication.log_time.max(time);
+        if D::RUNS_PROGRAM {
+            for command in commands {
+                let result = self.apply_to_program(command);
+                on_result(&result[..result.len().min(D::MAX_RESULT_BYTES)]);
+            }
+            return Ok(());
+        }
         let replication = &mut self.replication;
-        replication.log_time = replication.log_time.max(time);
         let end = Index(replication.position.0 + commands.len() as u64);
         self.data.try_apply_all(commands, replication.log_time, &mut |result| {
             replication.position = replication.position.next();
@@ -259,10 +338,15 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
             return Ok((Vec::new(), known));
         }
         let outcome = match &proposal.command.form {
+            _ if Self::is_history_entry(proposal) => BatchOutcome::Whole(self.apply_history_entry(proposal)),
             Form::Many(head) => self.apply_batch(proposal, head)?,
             Form::Single | Form::SingleWithCredential(_) => BatchOutcome::Whole(self.apply_single(proposal)?),
         };
         Ok((self.data.take_changes(), outcome))
+    }
+
+    fn is_supported(proposal: &Proposal<Batch>) -> bool {
+        !Self::is_history_entry(proposal) || Self::decode_history_entry(proposal).is_some()
     }
 
     fn known_outcome(&self, id: ProposalId, batch: Option<&Batch>) -> Option<BatchOutcome> {
@@ -288,8 +372,10 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         }
     }
 
-    /// Only regions are compared: the snapshots of a program's equal states need not have equal bytes.
     fn effects(&self) -> Option<u64> {
+        if D::RUNS_PROGRAM {
+            return self.history().map(History::sum);
+        }
         Some(effects_of(self.region()?)?.wrapping_add(self.replication.result_effects))
     }
 
@@ -327,7 +413,11 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        let (replication, data) = decode_replication(bytes)?;
+        let (replication, data): (Replication, _) = decode_replication(bytes)?;
+        if D::RUNS_PROGRAM && replication.history.as_ref().is_some_and(|history| history.version > D::VERSION) {
+            // It must count as newer, and not as damaged. The version of a program need not fit into this error.
+            return Err(SnapshotError::Version { found: Some(u8::MAX), expected: VERSION });
+        }
         Ok(ReplicatedState { data: D::decode(data)?, replication })
     }
 
@@ -356,9 +446,10 @@ impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
     fn encode_next(&mut self, budget: usize, bytes: &mut Vec<u8>) -> bool {
         if self.progress.is_none() {
             let replication = &self.state.replication;
-            match replication.batches.is_empty() {
-                true => codec::encode_into(&(FIRST_VERSION, replication), bytes),
-                false => codec::encode_into(&(VERSION, replication, &replication.batches), bytes),
+            match &replication.history {
+                None if replication.batches.is_empty() => codec::encode_into(&(FIRST_VERSION, replication), bytes),
+                None => codec::encode_into(&(SECOND_VERSION, replication, &replication.batches), bytes),
+                Some(history) => codec::encode_into(&(VERSION, replication, &replication.batches, history), bytes),
             }
             if !self.includes_files && self.state.file_backed().is_some_and(|data| data.encode_manifest(bytes)) {
                 return true;

@@ -323,6 +323,7 @@ impl Machine {
             }
             MachineInput::RequestRegionLeader { group, target } => self.groups.request_leader(group, target, &mut context!(self)),
             MachineInput::CompareCopies { group, trusted } => self.request_comparison(group, trusted),
+            MachineInput::PrepareStop => self.groups.prepare_stop(),
             MachineInput::StartSurvey => {
                 let id = self.begin_survey();
                 answer = Some(InputAnswer::SurveyStarted(id));

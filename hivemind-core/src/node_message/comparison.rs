@@ -54,6 +54,10 @@ pub(crate) enum ComparisonMessage {
         survey: u64,
         status: Box<ComparisonStatus>,
     },
+    /// To all voters and learners of a state machine: the program of the sender supports a later version than the log has.
+    Supports {
+        version: u32,
+    },
 }
 
 /// The copy that an operator has chosen. The choice is void if a later round has found something else than the operator has seen.
@@ -126,6 +130,17 @@ impl Verdict {
     }
 }
 
+/// The version of a program's state machine, as one of its voters sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionStatus {
+    /// The version that the log has fixed.
+    pub current: u32,
+    /// The highest version that a voter or learner supports.
+    pub newest: u32,
+    /// If that is a later one: the voters and learners that support no later version, or do not answer.
+    pub held_back_by: BTreeSet<NodeId>,
+}
+
 /// What a node knows about the comparison of a group's copies.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComparisonStatus {
@@ -151,6 +166,10 @@ pub struct ComparisonStatus {
     pub is_checking: bool,
     /// Whether the node knows of damage that it has not repaired yet. In a survey, that includes its logs.
     pub is_damaged: bool,
+    /// Only the state machine of a program has one.
+    pub version: Option<VersionStatus>,
+    /// Whether the copy of such a state machine has other results than this node has given as the leader.
+    pub has_rewritten: bool,
     /// The text of a panic that has ended the comparisons on this node.
     #[serde(skip)]
     pub failure: Option<String>,

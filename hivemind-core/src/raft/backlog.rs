@@ -310,6 +310,9 @@ impl<S: StateMachine> RaftGroup<S> {
     fn apply_encoded(&mut self, bytes: &Bytes, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
         // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
         let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes).map_err(|_| Halt::Unknown)?;
+        if !S::is_supported(&proposal) {
+            return Err(Halt::Unknown);
+        }
         if S::RUNS_PROGRAM {
             // It reads no files, so it needs no checkpoint.
             self.backlog.allowed_bytes = self.backlog.allowed_bytes.saturating_sub(bytes.len());

@@ -55,14 +55,19 @@ pub(crate) trait StateMachine: Clone {
     /// The command needs data that this node cannot read. The state is not valid any more.
     fn apply(&mut self, proposal: &Proposal<Self::Command>, keys: &dyn Keys) -> Result<(Vec<Self::Event>, Self::Outcome), ReadError>;
 
+    /// Whether this build can apply a proposal. If not, the replica stops before it.
+    fn is_supported(_proposal: &Proposal<Self::Command>) -> bool {
+        true
+    }
+
     /// The outcome of a recent proposal. Some are only recognized with their command.
     fn known_outcome(&self, id: ProposalId, command: Option<&Self::Command>) -> Option<Self::Outcome>;
 
     /// Adds to an outcome what is sent, but too large to remember.
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
 
-    /// A wrapping sum that each entry changes alike on all voters. Its value may differ between them. `None` if the copies of this state
-    /// are not compared.
+    /// A wrapping sum that each entry changes alike on all voters. Its value may differ between them, unless the state
+    /// [runs a program](Self::RUNS_PROGRAM). `None` if the copies of this state are not compared.
     fn effects(&self) -> Option<u64>;
 
     /// A clone without what may differ between correct copies.

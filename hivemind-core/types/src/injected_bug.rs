@@ -111,4 +111,10 @@ pub enum InjectedBug {
     OtherEffectsCompared,
     /// S18: an outvoted follower keeps its copy.
     VerdictIgnored,
+    /// The leader of a state machine raises the version to its own, whatever the other voters support.
+    VersionRisesEarly,
+    /// An orderly stop leaves commands of a state machine to replay.
+    StopLeavesLog,
+    /// The voters of a state machine do not compare their results.
+    ResultsNotCompared,
 }

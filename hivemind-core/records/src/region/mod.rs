@@ -2,6 +2,7 @@
 
 pub(crate) mod ages;
 pub(crate) mod checksums;
+mod command_context;
 pub(crate) mod file_backed;
 #[cfg(any(test, feature = "testing"))]
 pub mod fuzzing;

@@ -6,10 +6,12 @@ use hivemind_types::time::Timestamp;
 use serde::de::DeserializeOwned;
 
 use super::file_backed::FileBacked;
+use crate::model::effect_hash::EffectHash;
 use crate::request::access::{Access, AccessRules};
 use crate::state::run_table::RunTable;
 use crate::storage::ReadError;
 
+pub use super::command_context::CommandContext;
 pub use crate::request::outcome::GroupOutcome;
 
 /// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
@@ -20,7 +22,10 @@ pub trait ReplicatedData: Clone + Send + 'static {
     const MAX_RESULT_BYTES: usize = 4 << 10;
     /// Whether queries and snapshots run the code of a program, which may be slow. The group then runs them beside Raft, each on a clone.
     /// No query of such data waits for a change, and no command of it fails with a [`ReadError`].
+    /// It must not ask the leader for commands, such as [`ReplicatedData::due_command`].
     const RUNS_PROGRAM: bool = false;
+    /// The highest version that such a program supports. The version of the log rises when all voters and learners support a later one.
+    const VERSION: u32 = 1;
 
     /// A question about the data.
     type Query: DeserializeOwned + Send;
@@ -32,6 +37,17 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// Applies a command, and returns the result for the node that proposed it. `time` is the time of the log clock. Every voter must get the
     /// same result, so this may not use a clock, randomness or settings. A result is cut after [`Self::MAX_RESULT_BYTES`].
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
+
+    /// Replaces [`ReplicatedData::apply`] if the data [runs a program](Self::RUNS_PROGRAM). Returns the result, and a hash of it that the voters
+    /// compare.
+    fn apply_with(&mut self, command: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
+        let result = self.apply(command, context.time());
+        let hash = EffectHash::new(0).bytes(&result).finish();
+        (result, hash)
+    }
+
+    /// The version of the log has risen by one. See [`Self::VERSION`].
+    fn begin_version(&mut self, _version: u32) {}
 
     /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the result of [`ReplicatedData::apply`], this can
     /// be large, because no voter remembers it. The data may have changed since the command. `None`: there is nothing to add.

@@ -18,7 +18,10 @@ pub(super) fn comparison_problems(own: NodeId, control: Option<&ControlPlane>, g
     }
     for (group, name, status) in groups.overview().comparisons() {
         let is_leader = groups.overview().leader(group) == Some(own);
-        problems.extend(of_group(Some(name), status, is_leader, state));
+        match status.version {
+            Some(_) => problems.extend(of_state_machine(name, own, status, is_leader, state)),
+            None => problems.extend(of_group(Some(name), status, is_leader, state)),
+        }
     }
     problems
 }
@@ -27,10 +30,7 @@ pub(super) fn comparison_problems(own: NodeId, control: Option<&ControlPlane>, g
 fn of_group(region: Option<&str>, status: &ComparisonStatus, is_leader: bool, state: &ClusterState) -> Option<String> {
     let title = || region.map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
     if let Some(panic) = &status.failure {
-        return Some(format!(
-            "this host no longer compares its copy of {}, which is a bug; report it, and restart the daemon: {panic}",
-            title()
-        ));
+        return Some(of_panic(&title(), panic));
     }
     if status.is_unreadable
         && let Some(region) = region
@@ -55,6 +55,36 @@ fn of_group(region: Option<&str>, status: &ComparisonStatus, is_leader: bool, st
         title(),
         names(&status.drifting, state)
     ))
+}
+
+fn of_panic(title: &str, panic: &str) -> String {
+    format!("this host no longer compares its copy of {title}, which is a bug; report it, and restart the daemon: {panic}")
+}
+
+/// A drift is not reported, because the verdict follows at once, and names the hosts.
+fn of_state_machine(name: &str, own: NodeId, status: &ComparisonStatus, is_leader: bool, state: &ClusterState) -> Option<String> {
+    if let Some(panic) = &status.failure {
+        return Some(of_panic(&format!("the state machine {name}"), panic));
+    }
+    if is_leader
+        && let Some(verdict) = &status.last
+        && !verdict.differing.is_empty()
+    {
+        let others = if verdict.agreeing.is_empty() { "each other".to_owned() } else { names(&verdict.agreeing, state) };
+        return Some(format!(
+            "the state machine {name} has applied commands on {} differently from {others}, so answers can depend on the voter. A rule or a \
+             field has changed without a version, or `apply` is not deterministic. Correct the program, and then choose a copy: \
+             `hivemind region verify {name} --trust HOST`",
+            names(&verdict.differing, state)
+        ));
+    }
+    status.has_rewritten.then(|| {
+        format!(
+            "the state machine {name} on {} has replayed commands with other results than it had acknowledged. To get those back, start \
+             the former program there. Otherwise, choose a copy: `hivemind region verify {name} --trust HOST`",
+            name_of(state, own)
+        )
+    })
 }
 
 fn of_verdict(region: Option<&str>, verdict: &Verdict, state: &ClusterState) -> Option<String> {

@@ -6,3 +6,4 @@ pub(super) mod input;
 pub(super) mod queries;
 pub(crate) mod source;
 pub(super) mod status;
+pub(crate) mod stop_readiness;

@@ -35,6 +35,8 @@ pub(super) struct Coordinator {
     is_requested: bool,
     /// The operator's choice for that round.
     trusted: Option<CopyChoice>,
+    /// See [`RaftGroup::take_accepted_choice`](crate::raft::RaftGroup::take_accepted_choice).
+    pub(super) has_accepted_choice: bool,
     round: Option<Round>,
     last: Option<Judgment>,
     pause_until: Time,
@@ -105,7 +107,7 @@ impl Coordinator {
     }
 
     /// Continues the round. Returns its verdict when it ends.
-    pub(super) fn tick(&mut self, now: Time, out: &mut Outbox) -> Option<Arc<Verdict>> {
+    pub(super) fn tick(&mut self, runs_program: bool, now: Time, out: &mut Outbox) -> Option<Arc<Verdict>> {
         let judged = self.judged_index();
         self.drifts.retain(|_, drift| drift.through > judged || now.since(drift.found_at) < MIN_DRIFT_TIME);
 
@@ -115,7 +117,12 @@ impl Coordinator {
         }
 
         let round = self.round.take_if(|round| round.is_complete())?;
-        let judgment = round.evidence.judge();
+        let judgment = if runs_program { round.evidence.judge_program() } else { round.evidence.judge() };
+        if runs_program && round.evidence.chosen().is_some() {
+            self.has_accepted_choice = true;
+            // The next round ends the problem, so it must not wait for long.
+            self.doublings = 0;
+        }
         let verdict = Arc::clone(&judgment.verdict);
         self.begin_pause(&verdict, now.since(round.began_at), now);
         self.last = Some(judgment);

@@ -49,7 +49,7 @@ pub(super) struct Evidence {
     /// All voters, also those without a digest.
     pub(super) voters: BTreeSet<NodeId>,
     pub(super) digests: BTreeMap<NodeId, Arc<CopyDigest>>,
-    /// The operator's choice. It counts only if there is no reference.
+    /// The operator's choice. In a region, it counts only if there is no reference.
     pub(super) trusted: Option<NodeId>,
     /// The voters that the last round has not compared. The operator has not chosen against their copies.
     pub(super) unseen: BTreeSet<NodeId>,
@@ -63,10 +63,25 @@ pub(super) struct Judgment {
 
 impl Evidence {
     pub(super) fn judge(&self) -> Judgment {
+        self.judge_by(self.digests.values().find(|digest| self.is_reference(digest)).or(self.chosen()))
+    }
+
+    /// Half way through an upgrade, the majority can have the wrong results. So only an operator decides about the state of a program.
+    pub(super) fn judge_program(&self) -> Judgment {
+        match self.chosen() {
+            Some(chosen) => self.judge_by(Some(chosen)),
+            None => Judgment { participants: self.digests.keys().map(|node| (*node, None)).collect(), ..self.judge() },
+        }
+    }
+
+    /// The digest of the operator's choice, if that is valid.
+    pub(super) fn chosen(&self) -> Option<&Arc<CopyDigest>> {
+        let digest = self.digests.get(&self.trusted?)?;
+        self.differences_from(digest).keys().all(|voter| !self.unseen.contains(voter)).then_some(digest)
+    }
+
+    fn judge_by(&self, reference: Option<&Arc<CopyDigest>>) -> Judgment {
         let disputed = self.voters_with(|digest| !self.differences_from(digest).is_empty());
-        let trusted = self.trusted.and_then(|node| self.digests.get(&node));
-        let trusted = trusted.filter(|digest| self.differences_from(digest).keys().all(|voter| !self.unseen.contains(voter)));
-        let reference = self.digests.values().find(|digest| self.is_reference(digest)).or(trusted);
         let mut outvoted = reference.map(|reference| self.differences_from(reference)).unwrap_or_default();
 
         let verdict = match reference {

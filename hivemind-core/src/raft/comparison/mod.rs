@@ -7,6 +7,8 @@
 //! 2. Each voter reads its clone in steps, and sends the digest to the leader.
 //! 3. The leader tells each voter the verdict. An outvoted copy of a region is then replaced.
 //!
+//! The digest of a program's state is the sum of all its effects, so it needs no clone. Only an operator replaces such a copy.
+//!
 //! # Why it is safe
 //!
 //! - Only digests of the same entries and of the same version are compared.
@@ -186,8 +188,15 @@ impl<S: StateMachine> RaftGroup<S> {
             // A stalled copy may never finish its check.
             is_checking: !is_damaged && self.state.as_ref().and_then(S::region).is_some_and(is_checking_files),
             is_damaged,
+            version: None,
+            has_rewritten: false,
             failure: failure.clone(),
         })
+    }
+
+    /// As the leader of a program's state machine: whether a round has followed the choice of an operator since the last call.
+    pub(crate) fn take_accepted_choice(&mut self) -> bool {
+        std::mem::take(&mut self.comparison.coordinator.has_accepted_choice)
     }
 }
 
@@ -201,7 +210,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Runs a step, and delivers its messages. The leader gets its own ones like those of a follower.
     fn compare(&mut self, ctx: &mut Context<'_>, step: impl FnOnce(&mut Self, &mut Outbox, &Context<'_>)) {
-        if self.effects().is_none() {
+        if self.effects().is_none() || (S::RUNS_PROGRAM && ctx.settings.has_bug(InjectedBug::ResultsNotCompared)) {
             return;
         }
         let led_term = self.is_leader().then(|| self.term());
@@ -242,7 +251,7 @@ impl<S: StateMachine> RaftGroup<S> {
             let unseen = self.comparison.last.as_ref().map(|(last, _)| &(&voters - &last.agreeing) - &last.differing);
             self.comparison.coordinator.begin_round(index, voters, unseen.unwrap_or_default(), ctx.now);
         }
-        if let Some(verdict) = self.comparison.coordinator.tick(ctx.now.time, out) {
+        if let Some(verdict) = self.comparison.coordinator.tick(S::RUNS_PROGRAM, ctx.now.time, out) {
             self.comparison.remember(verdict, ctx.now.time);
         }
     }
@@ -317,9 +326,9 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.comparison.participant.accept_verdict(from, verdict.index) {
             return;
         }
-        // A difference in another kind of group is only reported.
+        // A difference in the control plane is only reported.
         if let Some(difference) = difference
-            && self.state.as_ref().is_some_and(|state| state.region().is_some())
+            && self.state.as_ref().is_some_and(|state| S::RUNS_PROGRAM || state.region().is_some())
         {
             self.distrust(verdict.index, difference, verdict.agreeing.clone());
         }

@@ -20,7 +20,7 @@ pub(super) enum Scan<S: StateMachine> {
         rest: u64,
         digester: Box<Digester>,
     },
-    /// Any other state has only one encoding.
+    /// The control plane has only one encoding.
     Encoding {
         encoder: Box<S::Encoder>,
         hasher: Hasher,
@@ -36,6 +36,11 @@ impl<S: StateMachine> Scan<S> {
             Some(region) => {
                 let rest = keys::hash(&[&codec::encode(&(state.position(), state.log_time()))]).prefix();
                 Scan::Region { rest, digester: Box::new(Digester::new(region)) }
+            }
+            // Its snapshots may differ in their order, and a clone may take seconds.
+            None if S::RUNS_PROGRAM => {
+                let rest = keys::hash(&[&codec::encode(&(state.position(), state.effects()))]).prefix();
+                Scan::Done(Arc::new(CopyDigest { version: VERSION, rest, records: None }))
             }
             None => Scan::Encoding { encoder: Box::new(state.compared_part().encoder()), hasher: Hasher::default(), bytes: 0 },
         }

@@ -18,11 +18,12 @@ use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
-use hivemind_core::internal::{Source, SourceState, requested_verifications};
+use hivemind_core::internal::{Source, SourceState, is_ready_to_stop, requested_verifications};
 use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::wire::host_config::Section;
@@ -53,6 +54,8 @@ use workers::WorkerThreads;
 
 /// The maximum number of inputs that the state machine gets before the driver performs their effects.
 const MAX_BATCH: usize = 256;
+/// How long an orderly stop waits for the snapshots of a program, whose code may hang. systemd kills a service after 90 s.
+const MAX_STOP_TIME: Duration = Duration::from_secs(60);
 
 /// How to stop a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -215,6 +218,7 @@ impl Driver {
             unsent: BTreeSet::new(),
             withheld: BTreeMap::new(),
             former_addresses: self.former_addresses,
+            stop_deadline: None,
         }
     }
 }
@@ -248,6 +252,8 @@ struct DriverTask {
     withheld: BTreeMap<usize, AnyDesiredState>,
     /// See [`Driver::check_at_first_frame`]. Empty afterwards.
     former_addresses: Vec<SocketAddr>,
+    /// Set during an orderly stop.
+    stop_deadline: Option<Instant>,
     log: ReportLog,
 }
 
@@ -279,10 +285,24 @@ impl DriverTask {
         loop {
             self.outputs.publish_status(&self.machine);
             match result {
+                Ok(()) if self.is_stop_due() => return StopReason::Requested,
                 Ok(()) => result = self.process_inputs().await,
                 Err(reason) => return reason,
             }
         }
+    }
+
+    /// Whether an orderly stop has nothing more to wait for. The timers of the machine make sure that this is asked often.
+    fn is_stop_due(&self) -> bool {
+        let Some(deadline) = self.stop_deadline else { return false };
+        if is_ready_to_stop(&self.machine) {
+            return true;
+        }
+        let is_late = Instant::now() >= deadline;
+        if is_late {
+            tracing::warn!("a state machine has not stored its state in time; the next start replays its log");
+        }
+        is_late
     }
 
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
@@ -313,7 +333,11 @@ impl DriverTask {
                 self.batch.extend(unsent.map(|peer| AcceptedRequest::Input(MachineInput::Unsent { peer })));
                 return self.step().await;
             }
-            Wakeup::Shutdown(ShutdownMode::Graceful) => return Err(StopReason::Requested),
+            Wakeup::Shutdown(ShutdownMode::Graceful) if is_ready_to_stop(&self.machine) => return Err(StopReason::Requested),
+            Wakeup::Shutdown(ShutdownMode::Graceful) => {
+                self.stop_deadline = Some(Instant::now() + MAX_STOP_TIME);
+                Some(AcceptedRequest::Input(MachineInput::PrepareStop))
+            }
             Wakeup::Shutdown(ShutdownMode::Abrupt) => return Err(StopReason::Killed),
             Wakeup::DiskPanic(DiskThreadPanic(text)) => return Err(StopReason::Panicked(text)),
             Wakeup::TransportFailed(reason) => return Err(StopReason::TransportFailed(reason)),
@@ -354,7 +378,7 @@ impl DriverTask {
         let is_unsent = !self.unsent.is_empty();
         tokio::select! {
             biased;
-            mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
+            mode = &mut self.inputs.shutdown, if self.stop_deadline.is_none() => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
             result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
             result = self.log_checker.next_result() => Wakeup::Input(result),
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),

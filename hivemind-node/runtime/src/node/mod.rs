@@ -122,6 +122,9 @@ impl Node {
     /// Stops gracefully: writes queued data, closes connections, and waits up to 5 seconds for each `Apply` that is running. The node stays
     /// a member until the others notice that it is gone: see [`stop_for`](Self::stop_for) and [`leave`](NodeHandle::leave). Returns why the
     /// node stopped, which may have been earlier.
+    ///
+    /// Each [`StateMachine`](crate::StateMachine) first stores a snapshot, so that the next program replays no command. The node waits for
+    /// that for at most a minute.
     pub async fn stop(self) -> StopReason {
         self.shut_down(ShutdownMode::Graceful).await
     }

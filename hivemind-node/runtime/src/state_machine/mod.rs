@@ -2,12 +2,15 @@
 
 mod replica;
 mod replicated;
+mod version;
 
+use hivemind_core::groups::CommandContext;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub(crate) use self::replica::Installation;
 pub use self::replicated::{Replicated, StateMachineError};
+pub use self::version::StateMachineVersion;
 
 /// Data that all voters keep, and change by the same commands in the same order. The node does the rest: elections, the log on disk,
 /// snapshots, and the replacement of a voter that fails.
@@ -62,6 +65,9 @@ pub trait StateMachine: Clone + Send + 'static {
     /// Identifies it in the cluster, and must never change. It has the form of a region's name, and no region may have it. A node that cannot
     /// vote needs the grant `write NAME/*` for commands.
     const NAME: &str;
+    /// The highest version that this program supports. Raise it when you change a rule or a command, and keep the old rules for earlier
+    /// [versions](CommandContext::version). The state machine follows as soon as all its voters support it. It never goes back.
+    const VERSION: u32 = 1;
     /// A change, of at most 1 MiB. A voter that cannot parse a committed one stops this state machine until its program is upgraded.
     type Command: Serialize + DeserializeOwned;
     /// A question, of at most 32 KiB.
@@ -72,6 +78,22 @@ pub trait StateMachine: Clone + Send + 'static {
     /// Applies a command. All voters must get the same state, so use no clock, random number, file, or order of a hash map.
     /// Return a refusal as a result: a panic stops the state machine on each voter, until the program is corrected.
     fn apply(&mut self, command: Self::Command) -> Self::Output;
+
+    /// Like [`apply`](Self::apply), with the position, time and version of the command. The node calls only this method. If you implement
+    /// it, `apply` can keep the rules of version 1, or call this with `CommandContext::default()`.
+    fn apply_with(&mut self, command: Self::Command, _context: CommandContext) -> Self::Output {
+        self.apply(command)
+    }
+
+    /// The first version that understands all of a command. Until the state machine has it, the command is
+    /// [refused](StateMachineError::Refused). Without this, an old voter would ignore a new field.
+    fn required_version(_command: &Self::Command) -> u32 {
+        1
+    }
+
+    /// Converts the state for a new version. All voters call it between the same two commands, once for each version from 2 on. Until
+    /// then, the former program must be able to restore the snapshots of this one.
+    fn begin_version(&mut self, _version: u32) {}
 
     /// Answers a query.
     fn query(&self, query: Self::Query) -> Self::Output;

@@ -1,8 +1,9 @@
 //! Makes a [`StateMachine`] the data of a Raft group.
 
 use bytes::Bytes;
-use hivemind_core::groups::{Access, InstalledGroup, ReplicatedData, SnapshotError};
+use hivemind_core::groups::{Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError};
 use hivemind_core::ids::GroupId;
+use hivemind_core::internal::{dropped_values, json_hash};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
@@ -54,16 +55,17 @@ pub(super) enum Reply<T> {
     Error(String),
 }
 
-impl<T: Serialize + DeserializeOwned> Reply<T> {
-    fn encode(&self, limit: usize) -> Vec<u8> {
-        let error = match serde_json::to_vec(self) {
-            Ok(json) if json.len() <= limit => return json,
-            Ok(json) => format!("the result has {} bytes, and the limit is {limit}", json.len()),
-            Err(error) => format!("the result has no form in JSON: {error}"),
-        };
-        serde_json::to_vec(&Reply::<()>::Error(error)).expect("a text has a form in JSON")
-    }
+/// An encoded [`Reply`], or one with the reason why that cannot be sent.
+fn limit_reply(encoded: Result<Vec<u8>, String>, limit: usize) -> Vec<u8> {
+    let error = match encoded {
+        Ok(json) if json.len() <= limit => return json,
+        Ok(json) => format!("the result has {} bytes, and the limit is {limit}", json.len()),
+        Err(error) => format!("the result has no form in JSON: {error}"),
+    };
+    serde_json::to_vec(&Reply::<()>::Error(error)).expect("a text has a form in JSON")
+}
 
+impl<T: DeserializeOwned> Reply<T> {
     pub(super) fn parse(json: &[u8]) -> Result<T, String> {
         match serde_json::from_slice(json) {
             Ok(Reply::Output(output)) => Ok(output),
@@ -78,6 +80,8 @@ struct Replica<M>(M);
 
 impl<M: StateMachine> ReplicatedData for Replica<M> {
     const KIND: &'static str = "the state machine";
+    const RUNS_PROGRAM: bool = true;
+    const VERSION: u32 = M::VERSION;
 
     type Query = Bytes;
     type Topic = ();
@@ -92,10 +96,24 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
         serde_json::from_slice::<M::Command>(command).map(drop).map_err(|_| GroupOutcome::Invalid)
     }
 
-    fn apply(&mut self, command: &[u8], _time: Timestamp) -> Vec<u8> {
+    fn apply(&mut self, _command: &[u8], _time: Timestamp) -> Vec<u8> {
+        unreachable!("a group calls `apply_with` for the data of a program")
+    }
+
+    fn apply_with(&mut self, sent: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
         // Skipping it would give this voter another state than the others. The panic stops only this group, and is a problem.
-        let command = serde_json::from_slice(command).expect("this version of the program must know each command that the leader knows");
-        Reply::Output(self.0.apply(command)).encode(MAX_RESULT_BYTES)
+        let command: M::Command =
+            serde_json::from_slice(sent).expect("this version of the program must know each command that the leader knows");
+        // A voter that ignores a field can get another state, although its result is the same.
+        let dropped = serde_json::to_vec(&command).map_or(0, |parsed| dropped_values(sent, &parsed));
+        let result = serde_json::to_vec(&Reply::Output(self.0.apply_with(command, context))).map_err(|error| error.to_string());
+        // The text of an error can depend on the order of a map.
+        let hash = result.as_deref().map_or(0, json_hash);
+        (limit_reply(result, MAX_RESULT_BYTES), hash.wrapping_add(dropped))
+    }
+
+    fn begin_version(&mut self, version: u32) {
+        self.0.begin_version(version);
     }
 
     fn answer(&self, query: &mut Bytes, _may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
@@ -104,7 +122,7 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
             (_, Err(error)) => Reply::Error(format!("a voter cannot parse the query: {error}")),
             (Ok(()), Ok(query)) => Reply::Output(self.0.query(query)),
         };
-        Some(reply.encode(MAX_ANSWER_BYTES))
+        Some(limit_reply(serde_json::to_vec(&reply).map_err(|error| error.to_string()), MAX_ANSWER_BYTES))
     }
 
     fn encode_part(&self, _progress: &mut (), _budget: usize, bytes: &mut Vec<u8>) -> bool {

@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use bytes::Bytes;
 use hivemind_core::ids::NodeName;
+use hivemind_core::internal::with_required_version;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::wire::codec;
 use serde::Serialize;
@@ -43,7 +44,7 @@ impl StateMachineError {
 /// Sends commands and queries to a [`StateMachine`], from any member. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Replicated<M> {
-    node: NodeHandle,
+    pub(super) node: NodeHandle,
     machine: PhantomData<fn() -> M>,
 }
 
@@ -60,7 +61,8 @@ impl<M: StateMachine> Replicated<M> {
     /// # Errors
     /// [`StateMachineError`].
     pub async fn propose(&self, command: &M::Command) -> Result<M::Output, StateMachineError> {
-        let refusal = match self.node.send_command(group_of(M::NAME), to_json(command)?.into(), true).await {
+        let command = with_required_version(M::required_version(command), to_json(command)?);
+        let refusal = match self.node.send_command(group_of(M::NAME), command.into(), true).await {
             GroupOutcome::Applied { result, .. } => return Reply::parse(&result).map_err(StateMachineError::OutputLost),
             GroupOutcome::Unknown => return Err(StateMachineError::OutcomeUnknown),
             GroupOutcome::NoLeader | GroupOutcome::Busy => return Err(StateMachineError::Unavailable),

@@ -1,0 +1,8 @@
+//! Tells a driver when it can end an orderly stop.
+
+use crate::machine::Machine;
+
+/// Whether no state machine of a program has anything left to store. See [`PrepareStop`](crate::machine::MachineInput::PrepareStop).
+pub fn is_ready_to_stop(machine: &Machine) -> bool {
+    machine.groups.overview().is_ready_to_stop()
+}
