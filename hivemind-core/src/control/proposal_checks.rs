@@ -1,7 +1,7 @@
 //! The leader's checks of a command before it is appended to the log.
 
 use super::ControlGroup;
-use super::state::{admission, join, leave, member_updates};
+use super::state::{admission, join, leave, member_updates, state_machines};
 use crate::context::Context;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::NodeId;
@@ -108,6 +108,8 @@ fn validate(command: &ControlOperation, ctx: &Context<'_>) -> Result<(), Control
         leave::validate_reason(reason)
     } else if let ControlOperation::UpdateMember { roles, features, .. } = command {
         member_updates::validate_update(roles, features)
+} else if let ControlOperation::DeclareStateMachines { names, .. } = command {
+state_machines::validate_declaration(names)
     } else {
         Ok(())
     }

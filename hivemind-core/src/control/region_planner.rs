@@ -6,6 +6,8 @@
 //!
 //! The votes are [spread over the sites](super::vote_spread). All voters must be able to connect to each other, so a region is either ashore
 //! or on one ship.
+//!
+//! A voter of a state machine counts as down while it runs without the program.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,7 +58,7 @@ impl RegionPlanner<'_> {
         let is_down = |node: &NodeId| self.failed.contains(node) && !self.is_away(*node);
         let regions = self.cluster_state.regions().values();
         let regions = regions.filter(|region| !region.reported.is_empty() && !self.has_majority_without(region, is_down));
-        let failed = |region: &RegionInfo| region.members().filter(is_down).collect();
+        let failed = |region: &RegionInfo| region.members().filter(|node| is_down(node) || self.lacks_program(*node, region)).collect();
         regions.map(|region| (region.name.clone(), failed(region))).collect()
     }
 
@@ -75,11 +77,15 @@ impl RegionPlanner<'_> {
     }
 
     fn has_majority_without(&self, region: &RegionInfo, is_down: impl Fn(&NodeId) -> bool) -> bool {
-        let is_running = |node: &&NodeId| self.cluster_state.is_member(**node) && !is_down(node);
+        let is_running = |node: &&NodeId| self.cluster_state.is_member(**node) && !is_down(node) && !self.lacks_program(**node, region);
         let has_majority = |voters: &BTreeSet<NodeId>| voters.iter().filter(is_running).count() * 2 > voters.len();
         // After a recovery, the lost voters can be chosen again before their failure is known. They never get a vote.
         has_majority(&region.reported) && (is_recovering(region) || has_majority(&region.voters))
     }
+
+fn lacks_program(&self, node: NodeId, region: &RegionInfo) -> bool {
+self.cluster_state.is_state_machine(&region.name) && !self.cluster_state.has_installed(node, &region.name)
+}
 
     /// Whether a member is on a ship, and has only lost its link ashore.
     fn is_away(&self, node: NodeId) -> bool {
@@ -119,19 +125,28 @@ impl RegionPlanner<'_> {
         if !is_new && (!self.has_majority(region) || (region.recovered_from.is_some() && !region.has_started)) {
             return None;
         }
+if !is_new && let Some(voters) = state.shared_voters(region) {
+return (voters != region.voters).then_some(voters);
+}
+let region = &RegionInfo { size: state.wanted_size(region), ..region.clone() };
         let hosts: BTreeSet<NodeId> = state.hosts_of_region(region).filter(|node| !self.ending.contains(node)).collect();
         let is_ready = |node: &NodeId| self.is_up(*node) && state.fits_region(*node, region);
         let mut candidates: Vec<NodeId> = hosts.difference(&region.voters).copied().filter(is_ready).collect();
         // A former voter still has most of the data.
         candidates.sort_by_key(|node| (!region.leaving.contains(node), load.get(node).copied().unwrap_or_default(), *node));
+if is_new && region.recovered_from.is_some() {
+return self.successor_of_holder(&candidates).map(|node| BTreeSet::from([node]));
+}
         if is_new {
             return self.first_voters(region, &hosts, &candidates);
         }
         let staying = region.voters.intersection(&hosts).copied().filter(|node| !self.is_to_replace(*node, region)).collect();
         let mut next = self.fill(staying, region, &candidates);
         // Without a replacement, a voter that is down or out of reach keeps its place. It also gets it back if its replacement fails.
-        for &node in region.reported.intersection(&hosts) {
-            if next.len() < usize::from(region.size) && (state.has_failed(node) || !state.fits_region(node, region)) {
+        for &node in &region.reported {
+let is_absent = hosts.contains(&node) && (state.has_failed(node) || !state.fits_region(node, region));
+let awaits_program = self.lacks_program(node, region) && region.has_member(node) && !self.ending.contains(&node);
+if next.len() < usize::from(region.size) && (is_absent || awaits_program) {
                 next.insert(node);
             }
         }
@@ -142,6 +157,13 @@ impl RegionPlanner<'_> {
         }
         (!next.is_empty()).then_some(next)
     }
+
+/// The host that continues a state machine whose copy is on a daemon.
+fn successor_of_holder(&self, candidates: &[NodeId]) -> Option<NodeId> {
+let state = self.cluster_state;
+// The failure of a voter that a recovery has given up may not be known yet.
+candidates.iter().copied().find(|node| !state.is_lost_voter(*node) || state.is_voter(*node) || self.steady.contains(node))
+}
 
     /// A new region starts where most of its hosts are: ashore, or on one ship. If the numbers are equal, it starts ashore.
     fn first_voters(&self, region: &RegionInfo, hosts: &BTreeSet<NodeId>, candidates: &[NodeId]) -> Option<BTreeSet<NodeId>> {

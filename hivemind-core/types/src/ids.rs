@@ -1,5 +1,6 @@
 //! The identifiers of the protocol. Each has its own type, and none is ever reused.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -342,19 +343,49 @@ crate::checked_text!(SectionKind, NameError);
 crate::encoded_as_text!(NodeName::new, SectionKind::new);
 
 /// The id of a Raft group. A node may be a voter of several groups.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+///
+/// The id tells the content of the group, so a log or a copy needs no cluster state to be understood. Of two regions, the later one has
+/// the greater id, whatever their contents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct GroupId(pub u32);
 
 impl GroupId {
     /// The group of the control plane.
     pub const CONTROL: GroupId = GroupId(0);
+    const GLOBAL: GroupId = GroupId(1);
     const COUNTER_BITS: u32 = 16;
+    /// The highest bit of the counter marks a state machine.
+    const STATE_MACHINE_BIT: u32 = 1 << 15;
 
     /// The group of the next region that an operator creates. Like the ids of nodes, ids are never used again, not even after a disaster recovery that
     /// has undone the creation of a region. `None` if there are none left in this generation of the cluster.
     pub(crate) fn next_region(last: GroupId, generation: u16) -> Option<GroupId> {
-        let next = GroupId(last.max(GroupId::before_regions(generation)).0 + 1);
-        (next.0 >> Self::COUNTER_BITS == u32::from(generation)).then_some(next)
+        let next = GroupId(last.max(GroupId::before_regions(generation)).without_content() + 1);
+        (next.generation() == generation && !next.is_state_machine()).then_some(next)
+    }
+
+    /// The id with the same place in the order, for a state machine.
+    pub(crate) fn for_state_machine(self) -> GroupId {
+        GroupId(self.0 | Self::STATE_MACHINE_BIT)
+    }
+
+    fn without_content(self) -> u32 {
+        if self.is_created_region() { self.0 & !Self::STATE_MACHINE_BIT } else { self.0 }
+    }
+
+    /// Whether the group replicates the state machine of a program.
+    pub fn is_state_machine(self) -> bool {
+        self.0 & Self::STATE_MACHINE_BIT != 0
+    }
+
+    /// Whether the group replicates records: those of `global`, or of a created region.
+    pub fn has_records(self) -> bool {
+        self == Self::GLOBAL || (self.is_created_region() && !self.is_state_machine())
+    }
+
+    /// What messages call the group: `state machine` or `region`.
+    pub fn kind(self) -> &'static str {
+        if self.is_state_machine() { "state machine" } else { "region" }
     }
 
     /// The last id before the regions of a generation. All regions of earlier generations have lower ids.
@@ -364,11 +395,11 @@ impl GroupId {
 
     /// A number that grows with each region: 1 for the first one of a cluster, and 0 for other groups. It leaves room for 2,048 regions in each generation.
     pub fn region_number(self) -> u64 {
-        let (generation, counter) = (self.0 >> Self::COUNTER_BITS, self.0 & ((1 << Self::COUNTER_BITS) - 1));
+        let (generation, counter) = (self.0 >> Self::COUNTER_BITS, self.0 & (Self::STATE_MACHINE_BIT - 1));
         generation.checked_sub(1).map_or(0, |earlier| u64::from(earlier) * 2_048 + u64::from(counter))
     }
 
-    /// Whether this is the group of a region that an operator created.
+    /// Whether the group has voters of its own: a created region, with records or with a state machine.
     pub fn is_created_region(self) -> bool {
         self.generation() > 0
     }
@@ -391,6 +422,18 @@ impl GroupId {
     /// The number of a [slot](GroupId::slot). `None` for a Raft group.
     pub fn slot_number(self) -> Option<u16> {
         Some(self.generation()).filter(|number| *number > 0 && GroupId::slot(*number) == self)
+    }
+}
+
+impl Ord for GroupId {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.without_content().cmp(&other.without_content()).then(self.0.cmp(&other.0))
+    }
+}
+
+impl PartialOrd for GroupId {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

@@ -10,25 +10,41 @@ use crate::cluster_state::ClusterState;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::{GroupId, NodeId};
 use crate::wire::event::{Event, EventDetail};
-use crate::wire::feature::{FeatureName, SITES};
+use crate::wire::feature::{FeatureName, SITES, V0_1_3};
 use crate::wire::member_info::MemberInfo;
-use crate::wire::region::{MAX_LEAVING, MAX_REGIONS, RegionInfo, RegionName, is_valid_size};
+use crate::wire::region::{MAX_LEAVING, MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo, RegionName, is_valid_size};
 use crate::wire::site::SiteName;
 
+/// What a region replicates.
+#[derive(Clone, Copy)]
+pub(super) enum Content { Records, StateMachine }
+
+impl Content {
+fn of(group: GroupId) -> Self { if group.is_state_machine() { Content::StateMachine } else { Content::Records } }
+}
+
 pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8) -> Decision {
+// Records would take the name from the program that waits for it.
+let is_installed = cluster_state.members().keys().any(|node| cluster_state.has_installed(*node, name));
+create_with(cluster_state, name, voters, if is_installed { Content::StateMachine } else { Content::Records })
+}
+
+pub(super) fn create_with(cluster_state: &ClusterState, name: &RegionName, voters: u8, content: Content) -> Decision {
     if name.is_global() || cluster_state.region(name).is_some() {
         return Err(ControlRefusal::RegionExists { name: name.clone() });
     }
     if !is_valid_size(voters) {
         return Err(ControlRefusal::RegionSize);
     }
-    change(cluster_state, new_group(cluster_state)?, new_region(cluster_state, name.clone(), voters)?)
+    let group = new_group(cluster_state, content)?;
+change(cluster_state, group, new_region(cluster_state, group, name.clone(), voters)?)
 }
 
 /// A region without voters.
-fn new_region(cluster_state: &ClusterState, name: RegionName, size: u8) -> Result<RegionInfo, ControlRefusal> {
-    if cluster_state.regions().len() >= MAX_REGIONS {
-        return invalid(format!("there are already {MAX_REGIONS} regions; delete one first"));
+pub(super) fn new_region(cluster_state: &ClusterState, group: GroupId, name: RegionName, size: u8) -> Result<RegionInfo, ControlRefusal> {
+    if !cluster_state.has_room_for(group) {
+let limit = if group.is_state_machine() { MAX_STATE_MACHINES } else { MAX_REGIONS };
+        return invalid(format!("there are already {limit} {}s; delete one first", group.kind()));
     }
     let (voters, leaving, reported) = Default::default();
     let follows_deletion = cluster_state.has_deleted_regions();
@@ -66,7 +82,8 @@ pub(super) fn set_voters(cluster_state: &ClusterState, group: GroupId, voters: &
         return invalid("too many voters of the region are about to leave it".into());
     }
     let reported = if region.reported.is_empty() { voters } else { &region.reported };
-    change(cluster_state, group, RegionInfo { voters: voters.clone(), leaving, reported: reported.clone(), ..region.clone() })
+    let size = cluster_state.wanted_size(region);
+change(cluster_state, group, RegionInfo { size, voters: voters.clone(), leaving, reported: reported.clone(), ..region.clone() })
 }
 
 /// The Raft group has these voters and no others.
@@ -88,19 +105,19 @@ pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId
     if !cluster_state.may_recover_region(node, region) {
         return invalid(format!("{node} is not a voter of the region {}", region.name));
     }
-    change(cluster_state, new_group(cluster_state)?, with_sole_voter(region.clone(), node, group))
+    continue_on(cluster_state, node, region.clone(), group)
 }
 
-fn with_sole_voter(region: RegionInfo, node: NodeId, former: GroupId) -> RegionInfo {
-    let voters = BTreeSet::from([node]);
-    RegionInfo {
-        voters: voters.clone(),
-        leaving: BTreeSet::new(),
-        reported: voters,
-        has_started: false,
-        recovered_from: Some(former),
-        ..region
-    }
+/// Gives a region a new Raft group, which begins with the copy of `node`.
+fn continue_on(cluster_state: &ClusterState, node: NodeId, region: RegionInfo, former: GroupId) -> Decision {
+let mut voters = BTreeSet::new();
+let mut leaving = BTreeSet::new();
+if former.is_state_machine() && !cluster_state.has_installed(node, &region.name) {
+// It cannot run the copy, so it holds it for the first voter, which the planner chooses.
+leaving.insert(node);
+} else { voters.insert(node); }
+let region = RegionInfo { reported: voters.clone(), voters, leaving, has_started: false, recovered_from: Some(former), ..region };
+change(cluster_state, new_group(cluster_state, Content::of(former))?, region)
 }
 
 /// Like [`recover`], but with the copy of any host of the region. The cluster may not know the region.
@@ -112,15 +129,18 @@ pub(super) fn continue_with_copy(
 ) -> Decision {
     cluster_state.require_member(node)?;
     let known = cluster_state.region(&name);
-    if known.map(|(group, _)| group) != replaces {
+let is_forgotten_state_machine = known.is_none() && cluster_state.has_feature(V0_1_3)
+&& replaces.is_some_and(|group| group.is_state_machine() && !cluster_state.regions().contains_key(&group));
+if known.map(|(group, _)| group) != replaces && !is_forgotten_state_machine {
         return Err(ControlRefusal::Outdated);
     }
     if !cluster_state.may_have_region(node, &name) {
         return invalid(format!("{node} does not take part in the region {name}"));
     }
-    let region = known.map_or_else(|| new_region(cluster_state, name.clone(), size), |(_, region)| Ok(region.clone()))?;
     // No region has the group of the control plane, so it stands for an unknown one.
-    change(cluster_state, new_group(cluster_state)?, with_sole_voter(region, node, replaces.unwrap_or(GroupId::CONTROL)))
+    let former = replaces.unwrap_or(GroupId::CONTROL);
+let region = known.map_or_else(|| new_region(cluster_state, former, name.clone(), size), |(_, region)| Ok(region.clone()))?;
+continue_on(cluster_state, node, region, former)
 }
 
 /// Takes over a running Raft group whose events a recovery of the cluster has discarded. It replaces an earlier group of the region.
@@ -143,7 +163,7 @@ pub(super) fn adopt(
             RegionInfo { leaving, recovered_from: None, ..region.clone() }
         }
         Some((known, region)) => RegionInfo { size, leaving: BTreeSet::new(), recovered_from: Some(known), ..region.clone() },
-        None => new_region(cluster_state, name, size)?,
+        None => new_region(cluster_state, group, name, size)?,
     };
     change(cluster_state, group, RegionInfo { voters, reported, has_started: true, ..region })
 }
@@ -162,17 +182,18 @@ impl ReplicatedState {
     /// Continues a region with the copy that `node` has from a backup, even if its voters run.
     pub(crate) fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), ControlRefusal> {
         let region = self.cluster_state.regions().get(&group).ok_or(ControlRefusal::NoSuchRegion)?.clone();
-        let event = change(&self.cluster_state, new_group(&self.cluster_state)?, with_sole_voter(region, node, group))?;
+        let event = continue_on(&self.cluster_state, node, region, group)?;
         event.iter().for_each(|event| drop(self.append_event(event)));
         Ok(())
     }
 }
 
-fn new_group(cluster_state: &ClusterState) -> Result<GroupId, ControlRefusal> {
-    cluster_state.next_region().ok_or_else(|| ControlRefusal::Invalid { reason: "the cluster has created too many regions".into() })
+pub(super) fn new_group(cluster_state: &ClusterState, content: Content) -> Result<GroupId, ControlRefusal> {
+    let next = match content { Content::Records => cluster_state.next_region(), Content::StateMachine => cluster_state.next_state_machine() };
+next.ok_or_else(|| ControlRefusal::Invalid { reason: "the cluster has created too many regions".into() })
 }
 
-fn change(cluster_state: &ClusterState, group: GroupId, region: RegionInfo) -> Decision {
+pub(super) fn change(cluster_state: &ClusterState, group: GroupId, region: RegionInfo) -> Decision {
     if !region.is_valid() {
         return invalid(format!("the region {} cannot have this size or these voters", region.name));
     }

@@ -10,9 +10,9 @@ use super::{ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neig
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES, V0_1_3};
 use crate::wire::member_info::MemberInfo;
-use crate::wire::region::{MAX_REGIONS, RegionInfo};
+use crate::wire::region::RegionInfo;
 
 /// Why an event cannot be applied. The log is damaged, or its sender is at fault. The state stays unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -65,6 +65,17 @@ impl ClusterState {
         if let (Event::FeatureEnabled { .. }, Some(EventDetail::LeaderSiteChanged { region, site })) = (event, &detail) {
             return self.leader_site_changed(region, site.as_ref());
         }
+// Without the feature, the encoded state would lose these details.
+match (event, &detail) {
+(Event::MemberUpdated { member, .. }, Some(EventDetail::StateMachinesDeclared(names))) if self.has_feature(V0_1_3) => {
+return self.state_machines_declared(member.node, names);
+}
+(Event::RegionChanged { group, region, members }, Some(EventDetail::StateMachineAdopted)) if self.has_feature(V0_1_3) => {
+self.begin_to_follow(*group, region);
+return self.region_changed(*group, region, members);
+}
+_ => {}
+}
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
             && *detail != EventDetail::EphemeralHostGone
@@ -125,7 +136,7 @@ impl ClusterState {
             Event::RegionDeleted { group, name, members: _ } => {
                 let region = self.regions.remove(group)?;
                 self.remember_deleted_region(name);
-                self.leader_sites.by_region.remove(&region.name);
+                self.leader_sites.by_region.remove(&region.name);self.state_machines.following.remove(&region.name);
                 region.members().for_each(|node| self.remove_if_out_of_scope(node));
                 Some(())
             }
@@ -170,7 +181,7 @@ impl ClusterState {
         self.raft_members.remove(&node);
         self.forget_ca_key(node);
         self.restarting.remove(&node);
-        self.leave_regions(node);
+        self.leave_regions(node);self.state_machines.installed.remove(&node);
         self.remove_from_lists(node, |_| true);
         if let Some((neighborhood, _)) = self.neighborhood_of(node)
             && let Some(home) = self.neighborhoods.get_mut(&neighborhood)
@@ -281,7 +292,7 @@ impl ClusterState {
         // A recovered cluster takes over groups of earlier generations.
         let is_adopted = group.generation() < self.epoch().generation && self.has_feature(REGION_COPIES);
         let is_new = group > self.last_region || is_adopted;
-        let is_unique = self.region(&region.name).is_none() && self.regions.len() < MAX_REGIONS;
+        let is_unique = self.region(&region.name).is_none() && self.has_room_for(group);
         let are_known = region.members().all(|node| self.members.contains_key(&node) && self.is_member(node));
         if !region.is_valid() || !is_unique || !are_known || (!is_new && former.is_none()) {
             return None;

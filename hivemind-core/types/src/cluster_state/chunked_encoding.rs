@@ -12,7 +12,7 @@ use super::ClusterState;
 use crate::ids::{NeighborhoodId, NodeId};
 use crate::wire::access::CredentialId;
 use crate::wire::codec;
-use crate::wire::feature::{CREDENTIALS_2, HOSTS_2, SITES, TIMING};
+use crate::wire::feature::{CREDENTIALS_2, HOSTS_2, SITES, TIMING, V0_1_3};
 
 /// The part of a cluster state that is encoded next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -92,6 +92,7 @@ impl ClusterState {
                 if last.is_none() && self.has_feature(SITES) {
                     put(&self.leader_sites, into);
                 }
+if last.is_none() && self.has_feature(V0_1_3) { put(&self.state_machines, into); }
                 last.map(|last| ClusterStateCursor::Credentials(Some(last)))
             }
         }

@@ -4,7 +4,7 @@
 //! cannot make them inconsistent.
 //!
 //! Features add parts after it: `credentials-2` the terms of credentials, `timing` the times and the ties of hosts, `hosts-2` the hosts that
-//! are down, and `sites` the preferred sites of leaders.
+//! are down, `sites` the preferred sites of leaders, and `v0-1-3` the hosts of state machines.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -23,6 +23,7 @@ use super::deleted_regions::DeletedRegions;
 use super::host_ties::HostTies;
 use super::local_knowledge::LocalKnowledge;
 use super::region_sites::LeaderSites;
+use super::state_machines::StateMachines;
 use super::{
     ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
 };
@@ -30,11 +31,11 @@ use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, Pu
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SITES, TIMING};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SITES, TIMING, V0_1_3};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
-use crate::wire::region::{MAX_REGIONS, RegionInfo};
+use crate::wire::region::{MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo};
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct EncodedClusterState {
@@ -91,7 +92,7 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        let additions = [CREDENTIALS_2, TIMING, HOSTS_2, SITES].into_iter().filter(|feature| self.has_feature(feature)).count();
+        let additions = [CREDENTIALS_2, TIMING, HOSTS_2, SITES, V0_1_3].into_iter().filter(|feature| self.has_feature(feature)).count();
         if additions == 0 {
             return encoded.serialize(serializer);
         }
@@ -109,6 +110,7 @@ impl Serialize for ClusterState {
         if self.has_feature(SITES) {
             parts.serialize_element(&self.leader_sites)?;
         }
+if self.has_feature(V0_1_3) { parts.serialize_element(&self.state_machines)?; }
         parts.end()
     }
 }
@@ -117,7 +119,7 @@ impl<'de> Deserialize<'de> for ClusterState {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_struct(
             "EncodedClusterState",
-            &["state", "credential_additions", "timing", "absent_hosts", "leader_sites"],
+            &["state", "credential_additions", "timing", "absent_hosts", "leader_sites", "state_machines"],
             StateVisitor,
         )
     }
@@ -150,6 +152,7 @@ impl<'de> Visitor<'de> for StateVisitor {
         if state.has_feature(SITES) {
             state.leader_sites = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(4, &self))?;
         }
+if state.has_feature(V0_1_3) { state.state_machines = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(5, &self))?; }
         if !state.has_valid_leader_sites() {
             return Err(A::Error::custom(InvalidStateError::Regions));
         }
@@ -233,8 +236,10 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         let region_names: BTreeSet<_> = encoded.regions.iter().map(|(_, region)| region.name.clone()).collect();
         let is_valid = |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= encoded.last_region;
         let are_valid = encoded.regions.iter().all(is_valid);
-        let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
-        if count > MAX_REGIONS || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
+        let state_machines = encoded.regions.iter().filter(|(group, _)| group.is_state_machine()).count();
+let are_too_many = state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_REGIONS;
+let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
+        if are_too_many || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
             return Err(InvalidStateError::Regions);
         }
         if !encoded.trust.is_valid(&encoded.raft_members) {
@@ -272,7 +277,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
-            leader_sites: LeaderSites::default(),
+            leader_sites: LeaderSites::default(),state_machines: StateMachines::default(),
             local: LocalKnowledge::default(),
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }

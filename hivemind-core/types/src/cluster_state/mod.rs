@@ -22,6 +22,7 @@ mod node_id_set;
 mod region_sites;
 mod sites;
 mod slice;
+mod state_machines;
 mod trusted_cas;
 
 use std::collections::BTreeSet;
@@ -40,6 +41,7 @@ use self::host_ties::HostTies;
 use self::local_knowledge::LocalKnowledge;
 pub use self::node_id_set::NodeIdSet;
 use self::region_sites::LeaderSites;
+use self::state_machines::StateMachines;
 pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
 use crate::time::Timestamp;
@@ -197,6 +199,7 @@ pub struct ClusterState {
     /// Empty in a slice.
     absent: AbsentHosts,
     leader_sites: LeaderSites,
+state_machines: StateMachines,
     /// Empty outside of a view.
     pub(crate) local: LocalKnowledge,
 }
@@ -237,7 +240,7 @@ impl ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
-            leader_sites: LeaderSites::default(),
+            leader_sites: LeaderSites::default(),state_machines: StateMachines::default(),
             local: LocalKnowledge::default(),
         };
         cluster_state.add_to_lists(&first);
@@ -260,6 +263,7 @@ impl ClusterState {
         // A region that had no voters yet may have started after the last event. Other first voters would begin a second history under its id.
         self.regions =
             self.regions.iter().filter(|(_, region)| !region.reported.is_empty()).map(|(group, region)| (*group, region.clone())).collect();
+self.state_machines.following = self.state_machines.following.clone().into_iter().filter(|(name, _)| self.is_state_machine(name)).collect();
         self.last_region = GroupId::before_regions(epoch.generation);
         self.recovery = Some(recovery);
         self.follow_until = Some(follow_until);
@@ -452,7 +456,8 @@ impl ClusterState {
         &self.restarting
     }
 
-    /// The regions that operators created, by Raft group, in every scope. The details of their members too.
+    /// The created regions by Raft group, in every scope. The details of their members too. The content of each is records, or a
+    /// [state machine](GroupId::is_state_machine).
     pub fn regions(&self) -> &OrdMap<GroupId, RegionInfo> {
         &self.regions
     }
@@ -479,14 +484,13 @@ impl ClusterState {
 
     /// Whether a member may bring a copy of a region into the cluster: it takes part in the region, or is a voter of the cluster.
     pub fn may_have_region(&self, node: NodeId, name: &RegionName) -> bool {
-        self.raft_members.contains_key(&node) || self.member(node).is_some_and(|member| member.performs(name.role().as_str()))
+        self.raft_members.contains_key(&node) || self.has_role(node, name) || (self.has_installed(node, name) && self.may_hold(node, name))
     }
 
     /// Whether [`ControlOperation::RecoverRegion`] accepts a member. A recovery of the cluster may have
     /// discarded the event that made it a voter.
     pub fn may_recover_region(&self, node: NodeId, region: &RegionInfo) -> bool {
-        let takes_part = self.member(node).is_some_and(|member| member.performs(region.name.role().as_str()));
-        region.has_member(node) || (takes_part && self.recovery.is_some())
+        region.has_member(node) || (self.takes_part(node, &region.name) && self.recovery.is_some())
     }
 
     /// Whether a member may report a running Raft group that a recovery of the cluster has forgotten. It may replace only an earlier group.
@@ -495,7 +499,10 @@ impl ClusterState {
         let has_ended = self.is_deleted_region(name, group) || self.may_be_deleted_region(name, group);
         let is_latest = self.region(name).is_none_or(|(known, _)| known <= group) && !has_ended;
         let is_unused = self.regions.get(&group).is_none_or(|region| region.name == *name);
-        is_earlier && is_latest && is_unused && self.may_have_region(node, name)
+let has_same_content = self.region(name).is_none_or(|(known, _)| known.is_state_machine() == group.is_state_machine());
+// Version 0.1.2 would take a state machine for records.
+let is_understood = !group.is_state_machine() || self.has_feature(feature::V0_1_3);
+        is_earlier && is_latest && is_unused && has_same_content && is_understood && self.may_have_region(node, name)
     }
 
     /// The credentials for the API, in every scope. At most [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS).

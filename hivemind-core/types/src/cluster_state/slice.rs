@@ -13,7 +13,7 @@ impl ClusterState {
     /// The state with which `node` starts: the complete state for a voter or learner, and if it [needs all members](MemberInfo::needs_all_members), otherwise its slice.
     /// Returns `None` if this state is itself a slice that does not contain it.
     pub fn state_for(&self, node: NodeId) -> Option<ClusterState> {
-        let wants_all = self.member(node)?.needs_all_members() || self.raft_members.contains_key(&node);
+        let wants_all = self.member(node)?.needs_all_members() || self.raft_members.contains_key(&node) || self.holds_state_machine(node);
         if wants_all { self.is_full().then(|| self.clone()) } else { self.slice_for(node) }
     }
 
@@ -53,7 +53,10 @@ impl ClusterState {
 
     /// Whether `node` can start with this state.
     pub fn is_sufficient_for(&self, node: NodeId) -> bool {
-        self.scope.is_valid_for(node) && (self.is_full() || self.member(node).is_some_and(|member| !member.needs_all_members()))
+// A voter or learner gets all members from the control plane.
+let lacks_grants = self.holds_state_machine(node) && !self.raft_members.contains_key(&node);
+let needs_only_slice = !lacks_grants && self.member(node).is_some_and(|member| !member.needs_all_members());
+self.scope.is_valid_for(node) && (self.is_full() || needs_only_slice)
     }
 
     /// Whether the state contains the details of a member.

@@ -185,7 +185,8 @@ pub enum ControlOperation {
         /// See [`Credential::grants`].
         grants: Grants,
     },
-    /// Creates a region. It starts when enough members take part in it.
+    /// Creates a region. It starts when enough members take part in it. If a host has installed a state machine with this name, that is
+    /// its content.
     CreateRegion {
         /// The name, which no other region has.
         name: RegionName,
@@ -254,7 +255,8 @@ pub enum ControlOperation {
         name: RegionName,
         /// The number of voters that the region should have, if the cluster does not know it.
         size: u8,
-        /// The Raft group that the region has now. If it has another one, the operation is refused as outdated.
+        /// The Raft group that the region has now. If it has another one, the operation is refused as outdated. For a state
+        /// machine that the cluster does not know, it is the group of the copy.
         replaces: Option<GroupId>,
     },
     /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same operation again changes nothing.
@@ -371,6 +373,29 @@ pub enum ControlOperation {
         /// `None`: its settings decide.
         site: Option<SiteName>,
     },
+    /// Creates a region whose content is the state machine of a program. It starts when enough of its hosts have installed that.
+    CreateStateMachine {
+        /// The name of the state machine, which no other region has.
+        name: RegionName,
+        /// The number of voters that it should have, which is odd.
+        voters: u8,
+    },
+    /// Replaces the state machines that a member has installed. Those that it may not hold are ignored.
+    DeclareStateMachines {
+        /// The member that runs the program.
+        node: NodeId,
+        /// At most [`MAX_STATE_MACHINES`](super::region::MAX_STATE_MACHINES) names.
+        names: BTreeSet<RegionName>,
+    },
+    /// Makes a region of a running state machine that has the voters of the control plane.
+    AdoptStateMachine {
+        /// The voter of the state machine that proposes this.
+        node: NodeId,
+        /// The name of the state machine.
+        name: RegionName,
+        /// The voters of its Raft group.
+        voters: BTreeSet<NodeId>,
+    },
 }
 
 impl ControlOperation {
@@ -383,6 +408,7 @@ impl ControlOperation {
                 | Self::UpdateAddresses { .. }
                 | Self::UpdateMember { .. }
                 | Self::ReportReboot { .. }
+| Self::DeclareStateMachines { .. }
         )
     }
 
@@ -397,6 +423,7 @@ impl ControlOperation {
                 grants.required_feature()
             }
             Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
+Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
             Self::MarkCutOff { .. } => Some(feature::SITES),
             Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => Some(feature::SITES),
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
@@ -453,7 +480,7 @@ impl ControlOperation {
             | Self::UpdateMember { node, .. }
             | Self::ConfirmRegionVoters { node, .. }
             | Self::RecoverRegion { node, .. }
-            | Self::AdoptRegion { node, .. }
+            | Self::AdoptRegion { node, .. } | Self::DeclareStateMachines { node, .. } | Self::AdoptStateMachine { node, .. }
             | Self::ReportReboot { node, .. }
             | Self::ContinueRegion { node, .. } => AllowedProposers::VotersAndMember(*node),
             Self::CreateToken { .. }
@@ -493,7 +520,7 @@ impl ControlOperation {
             | Self::ForgetHost { .. }
             | Self::ConfirmRunsEnded { .. }
             | Self::MarkCutOff { .. }
-            | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
+            | Self::CreateStateMachine { .. } | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
             Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
             Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
         }
@@ -517,7 +544,7 @@ impl ControlOperation {
             | Self::SetLeaderSite { .. }
             | Self::FixTokenSite { .. }
             | Self::FixHostSite { .. }
-            | Self::SetDrained { is_drained: true, .. } => true,
+            | Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::SetDrained { is_drained: true, .. } => true,
             Self::Leave { .. }
             | Self::AnnounceRestart { .. }
             | Self::FinishRestart { .. }
@@ -553,7 +580,7 @@ impl ControlOperation {
             | Self::ForgetHost { .. }
             | Self::ConfirmRunsEnded { .. }
             | Self::MarkCutOff { .. }
-            | Self::ReleaseFeature { .. } => false,
+            | Self::AdoptStateMachine { .. } | Self::ReleaseFeature { .. } => false,
         }
     }
 }

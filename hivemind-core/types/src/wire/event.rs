@@ -1,5 +1,6 @@
 //! The events in the cluster's event log, and the checkpoints that prove their order.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use bytes::Bytes;
@@ -224,6 +225,10 @@ pub enum EventDetail {
         /// `None`: any site.
         site: Option<SiteName>,
     },
+    /// With [`Event::MemberUpdated`]: all state machines that the member has installed, and may hold.
+    StateMachinesDeclared(BTreeSet<RegionName>),
+    /// With [`Event::RegionChanged`]: the group continues the log of a state machine that had the voters of the control plane.
+    StateMachineAdopted,
 }
 
 /// Why a membership ended.
@@ -305,6 +310,7 @@ impl LogEvent {
                 | Event::RestartOverdue { .. }
                 | Event::Restarted { .. }
                 | Event::Left { .. }
+| Event::MemberUpdated { .. } | Event::RegionChanged { .. }
                 | Event::AbsentHostEvicted { .. },
                 rest,
             ) => Some(codec::decode::<EventDetail, EVENT_LIMIT>(rest)?),

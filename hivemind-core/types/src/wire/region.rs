@@ -12,6 +12,8 @@ use crate::ids::{GroupId, NodeId, SectionKind};
 
 /// The maximum number of regions besides [`RegionName::GLOBAL`].
 pub const MAX_REGIONS: usize = 15;
+/// The maximum number of state machines with voters of their own. They do not count for [`MAX_REGIONS`].
+pub const MAX_STATE_MACHINES: usize = 64;
 /// The maximum number of voters that a region can have.
 pub const MAX_REGION_VOTERS: u8 = 7;
 /// The maximum number of nodes that are about to leave the Raft group of a region.

@@ -1,0 +1,69 @@
+//! Decides what only state machines need. All else is the same as for the other [regions](super::regions).
+
+use std::collections::BTreeSet;
+
+use super::regions::{self, Content};
+use super::{DecidedEvent, DetailedDecision, ReplicatedState};
+use crate::cluster_state::ClusterState;
+use crate::control_outcome::ControlRefusal;
+use crate::ids::NodeId;
+use crate::wire::event::{Event, EventDetail};
+use crate::wire::feature::V0_1_3;
+use crate::wire::region::{MAX_STATE_MACHINES, RegionInfo, RegionName};
+
+/// Checks the size of a declaration without regard to the state.
+pub(in crate::control) fn validate_declaration(names: &BTreeSet<RegionName>) -> Result<(), ControlRefusal> {
+    if names.len() > MAX_STATE_MACHINES {
+        return Err(ControlRefusal::Invalid { reason: format!("the node has more than {MAX_STATE_MACHINES} state machines") });
+    }
+    Ok(())
+}
+
+pub(super) fn declare(cluster_state: &ClusterState, node: NodeId, names: &BTreeSet<RegionName>) -> DetailedDecision {
+    cluster_state.require_feature(Some(V0_1_3))?;
+    validate_declaration(names)?;
+    let member = cluster_state.require_member(node)?.clone();
+    let Some(names) = cluster_state.new_declaration(node, names.clone()) else { return Ok(None) };
+    let event = Event::MemberUpdated { member, listed: Vec::new() };
+    Ok(Some(DecidedEvent { event, detail: Some(EventDetail::StateMachinesDeclared(names)) }))
+}
+
+/// Makes a region of a state machine that has had the voters of the control plane.
+pub(super) fn adopt(cluster_state: &ClusterState, node: NodeId, name: &RegionName, reported: &BTreeSet<NodeId>) -> DetailedDecision {
+    cluster_state.require_feature(Some(V0_1_3))?;
+    // Any other host would get a region by its own word.
+    if !cluster_state.require_member(node)?.voter_eligible {
+        return Err(ControlRefusal::NotAVoter);
+    }
+    if cluster_state.region(name).is_some() || !reported.contains(&node) {
+        return Err(ControlRefusal::Outdated);
+    }
+    let group = regions::new_group(cluster_state, Content::StateMachine)?;
+    // The largest odd number that its voters fill.
+    let size = u8::try_from((reported.len() - 1) | 1).map_err(|_| ControlRefusal::RegionSize)?;
+    let region = RegionInfo {
+        voters: reported.iter().copied().filter(|voter| cluster_state.is_member(*voter)).collect(),
+        reported: reported.clone(),
+        has_started: true,
+        ..regions::new_region(cluster_state, group, name.clone(), size)?
+    };
+    let event = regions::change(cluster_state, group, region)?;
+    Ok(event.map(|event| DecidedEvent { event, detail: Some(EventDetail::StateMachineAdopted) }))
+}
+
+impl ReplicatedState {
+    /// `node` has begun a generation without the voters `lost`. Continues each state machine that had no others with the copy of `node`.
+    ///
+    /// If another host of a state machine is left, that may have a newer copy, so an operator must choose.
+    pub(super) fn continue_state_machines(&mut self, node: NodeId, lost: &[NodeId]) {
+        for (group, region) in self.cluster_state.regions().clone() {
+            let has_copy = region.reported.contains(&node) || region.leaving.contains(&node);
+            let has_other_host = region.members().any(|member| member != node && !lost.contains(&member));
+            let works_alone = region.reported.iter().chain(&region.voters).all(|voter| *voter == node);
+            if group.is_state_machine() && has_copy && !has_other_host && !works_alone {
+                let continued = self.go_back_to_copy(group, node);
+                debug_assert!(continued.is_ok(), "a new generation has ids for all regions");
+            }
+        }
+    }
+}
