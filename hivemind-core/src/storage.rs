@@ -175,11 +175,11 @@ pub struct RecoveredRaftLog {
 }
 
 impl RecoveredRaftLog {
-    /// The writes that replace the log of a group by this one, which consists of a snapshot after all former entries. After a crash
+    /// The writes that replace the log of a group by this one, whose snapshot is after all former entries. After a crash
     /// between two of them, the log is valid.
     pub(crate) fn writes(&self, group: GroupId) -> Vec<Write> {
         let snapshot = self.snapshot.clone().map(RaftWrite::Snapshot);
-        let hard_state = RaftWrite::Append { hard_state: self.hard_state.clone(), entries: Vec::new() };
+        let hard_state = RaftWrite::Append { hard_state: self.hard_state.clone(), entries: self.entries.clone() };
         let compaction = self.snapshot.as_ref().map(|snapshot| RaftWrite::Compact { below: snapshot.index + 1 });
         let writes = snapshot.into_iter().chain([hard_state]).chain(compaction);
         writes.map(|write| Write::Raft { group, write }).collect()

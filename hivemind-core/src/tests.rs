@@ -35,7 +35,10 @@ fn first_sample<T: serde::de::DeserializeOwned>() -> T {
 fn the_encoding_of_frames_is_as_released() {
     Format::with_cluster_state("frames", frame::VERSION, &cluster_state())
         .with::<Header>("Header")
-        .with::<NodeMessage>("Message").with_added_variant("Command::CreateStateMachine", crate::wire::feature::V0_1_3).with_added_variant("Command::DeclareStateMachines", crate::wire::feature::V0_1_3).with_added_variant("Command::AdoptStateMachine", crate::wire::feature::V0_1_3)
+        .with::<NodeMessage>("Message")
+        .with_added_variant("Command::CreateStateMachine", crate::wire::feature::V0_1_3)
+        .with_added_variant("Command::DeclareStateMachines", crate::wire::feature::V0_1_3)
+        .with_added_variant("Command::AdoptStateMachine", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Comparison", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Clock", "it needs the feature v0-1-3")
         .with::<GroupOutcome>("GroupOutcome")
@@ -50,7 +53,10 @@ fn the_encoding_of_frames_is_as_released() {
 #[test]
 fn the_encoding_of_log_entries_is_as_released() {
     Format::with_cluster_state("log-entries", frame::VERSION, &cluster_state())
-        .with::<Proposal<ControlOperation>>("Proposal").with_added_variant("Command::CreateStateMachine", crate::wire::feature::V0_1_3).with_added_variant("Command::DeclareStateMachines", crate::wire::feature::V0_1_3).with_added_variant("Command::AdoptStateMachine", crate::wire::feature::V0_1_3)
+        .with::<Proposal<ControlOperation>>("Proposal")
+        .with_added_variant("Command::CreateStateMachine", crate::wire::feature::V0_1_3)
+        .with_added_variant("Command::DeclareStateMachines", crate::wire::feature::V0_1_3)
+        .with_added_variant("Command::AdoptStateMachine", crate::wire::feature::V0_1_3)
         .with::<ControlOutcome>("Outcome")
         .with::<Event>("Event")
         .with::<Proposal<bytes::Bytes>>("GroupProposal")

@@ -123,13 +123,28 @@ pub struct ControlPlane {
 impl ControlPlane {
     /// Bootstraps a cluster. `first` becomes its only member, with the id 1.1, and its only voter. It becomes the
     /// leader as soon as this state is durable.
-    pub fn bootstrap(cluster: ClusterId, tag: u64, mut first: MemberInfo, state_machines: BTreeSet<RegionName>, seed: u64, ctx: &mut Context<'_>) -> ControlPlane {
+    pub fn bootstrap(cluster: ClusterId, tag: u64, first: MemberInfo, seed: u64, ctx: &mut Context<'_>) -> ControlPlane {
+        ControlPlane::bootstrap_with(cluster, tag, first, BTreeSet::new(), seed, ctx)
+    }
+
+    /// Like [`ControlPlane::bootstrap`], for a node that has installed these state machines.
+    pub(crate) fn bootstrap_with(
+        cluster: ClusterId,
+        tag: u64,
+        mut first: MemberInfo,
+        state_machines: BTreeSet<RegionName>,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> ControlPlane {
         first.node = NodeId::new(1, 1);
         first.joined = Index(0);
         let node = first.node;
         let (limits, policy) = (ctx.settings.control.neighborhoods, ctx.settings.control.admission);
         let mut state = ReplicatedState::bootstrap(cluster, Epoch { generation: 1, number: 1, tag }, limits, policy, first);
-        state.cluster_state = state.cluster_state.with_recovery_key(ctx.settings.control.recovery_key);for name in state_machines { state.cluster_state.add_first_state_machine(name); }
+        state.cluster_state = state.cluster_state.with_recovery_key(ctx.settings.control.recovery_key);
+        for name in state_machines {
+            state.cluster_state.add_first_state_machine(name);
+        }
         ControlPlane::start(RaftGroup::bootstrap((GroupId::CONTROL, None), node, state, seed, ctx), ctx)
     }
 

@@ -108,8 +108,8 @@ fn validate(command: &ControlOperation, ctx: &Context<'_>) -> Result<(), Control
         leave::validate_reason(reason)
     } else if let ControlOperation::UpdateMember { roles, features, .. } = command {
         member_updates::validate_update(roles, features)
-} else if let ControlOperation::DeclareStateMachines { names, .. } = command {
-state_machines::validate_declaration(names)
+    } else if let ControlOperation::DeclareStateMachines { names, .. } = command {
+        state_machines::validate_declaration(names)
     } else {
         Ok(())
     }

@@ -83,9 +83,9 @@ impl RegionPlanner<'_> {
         has_majority(&region.reported) && (is_recovering(region) || has_majority(&region.voters))
     }
 
-fn lacks_program(&self, node: NodeId, region: &RegionInfo) -> bool {
-self.cluster_state.is_state_machine(&region.name) && !self.cluster_state.has_installed(node, &region.name)
-}
+    fn lacks_program(&self, node: NodeId, region: &RegionInfo) -> bool {
+        self.cluster_state.is_state_machine(&region.name) && !self.cluster_state.has_installed(node, &region.name)
+    }
 
     /// Whether a member is on a ship, and has only lost its link ashore.
     fn is_away(&self, node: NodeId) -> bool {
@@ -125,18 +125,18 @@ self.cluster_state.is_state_machine(&region.name) && !self.cluster_state.has_ins
         if !is_new && (!self.has_majority(region) || (region.recovered_from.is_some() && !region.has_started)) {
             return None;
         }
-if !is_new && let Some(voters) = state.shared_voters(region) {
-return (voters != region.voters).then_some(voters);
-}
-let region = &RegionInfo { size: state.wanted_size(region), ..region.clone() };
+        if !is_new && let Some(voters) = state.shared_voters(region) {
+            return (voters != region.voters).then_some(voters);
+        }
+        let region = &RegionInfo { size: state.wanted_size(region), ..region.clone() };
         let hosts: BTreeSet<NodeId> = state.hosts_of_region(region).filter(|node| !self.ending.contains(node)).collect();
         let is_ready = |node: &NodeId| self.is_up(*node) && state.fits_region(*node, region);
         let mut candidates: Vec<NodeId> = hosts.difference(&region.voters).copied().filter(is_ready).collect();
         // A former voter still has most of the data.
         candidates.sort_by_key(|node| (!region.leaving.contains(node), load.get(node).copied().unwrap_or_default(), *node));
-if is_new && region.recovered_from.is_some() {
-return self.successor_of_holder(&candidates).map(|node| BTreeSet::from([node]));
-}
+        if is_new && region.recovered_from.is_some() {
+            return self.successor_of_holder(&candidates).map(|node| BTreeSet::from([node]));
+        }
         if is_new {
             return self.first_voters(region, &hosts, &candidates);
         }
@@ -144,9 +144,9 @@ return self.successor_of_holder(&candidates).map(|node| BTreeSet::from([node]));
         let mut next = self.fill(staying, region, &candidates);
         // Without a replacement, a voter that is down or out of reach keeps its place. It also gets it back if its replacement fails.
         for &node in &region.reported {
-let is_absent = hosts.contains(&node) && (state.has_failed(node) || !state.fits_region(node, region));
-let awaits_program = self.lacks_program(node, region) && region.has_member(node) && !self.ending.contains(&node);
-if next.len() < usize::from(region.size) && (is_absent || awaits_program) {
+            let is_absent = hosts.contains(&node) && (state.has_failed(node) || !state.fits_region(node, region));
+            let awaits_program = self.lacks_program(node, region) && region.has_member(node) && !self.ending.contains(&node);
+            if next.len() < usize::from(region.size) && (is_absent || awaits_program) {
                 next.insert(node);
             }
         }
@@ -158,12 +158,12 @@ if next.len() < usize::from(region.size) && (is_absent || awaits_program) {
         (!next.is_empty()).then_some(next)
     }
 
-/// The host that continues a state machine whose copy is on a daemon.
-fn successor_of_holder(&self, candidates: &[NodeId]) -> Option<NodeId> {
-let state = self.cluster_state;
-// The failure of a voter that a recovery has given up may not be known yet.
-candidates.iter().copied().find(|node| !state.is_lost_voter(*node) || state.is_voter(*node) || self.steady.contains(node))
-}
+    /// The host that continues a state machine whose copy is on a daemon.
+    fn successor_of_holder(&self, candidates: &[NodeId]) -> Option<NodeId> {
+        let state = self.cluster_state;
+        // The failure of a voter that a recovery has given up may not be known yet.
+        candidates.iter().copied().find(|node| !state.is_lost_voter(*node) || state.is_voter(*node) || self.steady.contains(node))
+    }
 
     /// A new region starts where most of its hosts are: ashore, or on one ship. If the numbers are equal, it starts ashore.
     fn first_voters(&self, region: &RegionInfo, hosts: &BTreeSet<NodeId>, candidates: &[NodeId]) -> Option<BTreeSet<NodeId>> {

@@ -82,11 +82,14 @@ impl RegionCopies {
         let stopped = host.groups.take_awaiting(&missing);
         self.repeat_replacements();
         for group in stopped {
-            if !self.is_log_given_up(group) {
+            // The log of a state machine may be a half-finished move, or may have no program here. `update_regions` knows that.
+            let starts_later = group.is_created_region() && group.is_state_machine();
+            if !self.is_log_given_up(group) && !starts_later {
                 self.restart_group(group, logs.remove(&group), control, host);
             }
         }
-        logs.retain(|group, _| group.is_created_region() && !host.groups.overview().is_started(*group) && !self.is_log_given_up(*group));
+        let may_wait = |group: GroupId| group.is_created_region() || (group.is_state_machine() && !host.groups.overview().contains(group));
+        logs.retain(|group, _| may_wait(*group) && !host.groups.overview().is_started(*group) && !self.is_log_given_up(*group));
         self.recovered_logs.retain(|group, _| !group.is_created_region());
         self.recovered_logs.append(&mut logs);
         self.update_regions(host);
@@ -100,7 +103,7 @@ impl RegionCopies {
         for replacement in std::mem::take(&mut self.log_failures.replacements) {
             match &replacement.new_log {
                 NewLog::Empty { ballot } => self.clear_region_log(replacement.group, ballot.clone(), Vec::new()),
-                NewLog::Continued { log, .. } => {
+                NewLog::Continued { log, .. } | NewLog::Moved { log, .. } => {
                     let writes = log.writes(replacement.group);
                     self.outputs.push_back(Output::ReplaceLog { writes, replacement });
                 }

@@ -9,6 +9,7 @@
 //! | module | job |
 //! |---|---|
 //! | `replicas` | starts and stops replicas, as the cluster state says |
+//! | `fixed_groups` | makes a region of a state machine of version 0.1.2 |
 //! | `retention` | sets copies aside, and deletes them when that loses nothing |
 //! | `differing` | sets a copy aside that differs from those of the other voters |
 //! | `set_aside` | the list of these copies, and their format on disk |
@@ -21,6 +22,7 @@
 
 mod choice;
 mod differing;
+mod fixed_groups;
 mod host;
 mod log_failures;
 mod record_files;
@@ -46,6 +48,7 @@ use self::replicas::RegionReplicas;
 pub(crate) use self::retention::{ControlCopy, asked_group};
 pub(crate) use self::set_aside::RestoredCopies;
 use self::set_aside::{CopyLabel, SetAsideCopies};
+use crate::groups::Groups;
 use crate::ids::GroupId;
 use crate::storage::{RecoveredRaftLog, Write};
 
@@ -77,6 +80,8 @@ enum NewLog {
     Empty { ballot: Option<Bytes> },
     /// The region continues on this node with a log that contains all of the copy `source`.
     Continued { log: RecoveredRaftLog, source: Box<CopyLabel> },
+    /// The region of a state machine takes over the log of its fixed group.
+    Moved { log: RecoveredRaftLog, fixed: GroupId },
 }
 
 /// The copies of regions on one node.
@@ -126,9 +131,10 @@ impl RegionCopies {
         self.recovered_logs.remove(&GroupId::CONTROL)
     }
 
-    /// Takes the logs of the groups that have the voters of the control plane.
-    pub(crate) fn take_installed_logs(&mut self) -> BTreeMap<GroupId, RecoveredRaftLog> {
-        self.recovered_logs.extract_if(.., |group, _| !group.is_created_region()).collect()
+    /// Takes the logs of the groups that have the voters of the control plane. The log of a state machine stays if the node has no such group.
+    pub(crate) fn take_installed_logs(&mut self, groups: &Groups) -> BTreeMap<GroupId, RecoveredRaftLog> {
+        let stays = |group: GroupId| group.is_created_region() || (group.is_state_machine() && !groups.overview().contains(group));
+        self.recovered_logs.extract_if(.., |group, _| !stays(*group)).collect()
     }
 
     /// Returns the write that drops the Raft logs, and forgets those that wait in memory.

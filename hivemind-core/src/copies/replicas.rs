@@ -8,6 +8,8 @@
 //! | says that an operator deleted the region | deletes its copies |
 //! | does not know that the node is in the group | runs its replica. A recovery of the cluster has discarded the events; the leader of the group reports it again |
 //!
+//! A node starts no replica of a state machine that it has not installed. If it has a log of it, that waits for the program.
+//!
 //! `set_aside.rs` says when a copy that is set aside is deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +18,7 @@ use bytes::Bytes;
 
 use super::choice::CopyInfo;
 use super::set_aside::RegionLabel;
-use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
+use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies, fixed_groups};
 use crate::cluster_state::ClusterState;
 use crate::groups::RegionPart;
 use crate::ids::{GroupId, NodeId};
@@ -26,7 +28,7 @@ use crate::regions::Region;
 use crate::storage::{RaftWrite, RecoveredRaftLog, Write};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
-use crate::wire::region::{MAX_REGIONS, RegionInfo, RegionName};
+use crate::wire::region::{RegionInfo, RegionName};
 
 /// What the node knows about its replicas besides their logs.
 #[derive(Debug, Default)]
@@ -61,11 +63,19 @@ impl RegionCopies {
         let others: BTreeSet<GroupId> =
             host.groups.overview().regions().chain(host.view().own_groups()).filter(|group| !regions.contains_key(group)).collect();
         for (&group, region) in regions {
-            host.groups.regions_mut().update(group, || Region::created(group, region), &region.voters, &region.leaving);
+            if !host.groups.overview().contains(group) {
+                let installed = match group.is_state_machine() {
+                    true => host.groups.state_machine(group, region.name.as_str()),
+                    false => Region::created(group, region),
+                };
+                host.groups.regions_mut().install(installed);
+            }
+            host.groups.regions_mut().set_voters(group, &region.voters, &region.leaving);
             // If a new voter has left the cluster, the former ones stay until the control plane chooses again.
             let is_short = self.replicas.chosen.get(&group).is_some_and(|chosen| region.voters.len() < *chosen);
             host.groups.regions_mut().keep_spare_voters(group, if is_short { region.leaving.clone() } else { BTreeSet::new() });
         }
+        self.close_fixed_groups(state, host);
         if host.own.phase != Phase::Member {
             return;
         }
@@ -82,7 +92,7 @@ impl RegionCopies {
     /// Whether the node has data of a group in a replica, or in a log with which it can start one.
     pub(super) fn has_replica_data(&self, group: GroupId, host: &HostView<'_>) -> bool {
         let is_on_disk = self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some()) && host.has_taken_part(group);
-        is_on_disk || host.groups.overview().runs(group).is_some()
+        is_on_disk || host.groups.overview().has_data(group)
     }
 
     /// Notes the names of the regions in which this node takes part. A later cluster state may not have them.
@@ -124,6 +134,9 @@ impl RegionCopies {
     fn update_replica(&mut self, group: GroupId, region: &RegionInfo, host: &mut HostAccess<'_>) {
         let node = host.ctx.node;
         if self.replicas.writing.contains(&group) || host.groups.failures().awaits_log(group) {
+            return;
+        }
+        if !host.groups.can_run(group, region.name.as_str()) || !self.leave_fixed_group(group, region, host) {
             return;
         }
         if !region.has_member(node) {
@@ -178,9 +191,15 @@ impl RegionCopies {
         } else if host.groups.overview().is_removed(group) {
             self.retire_replica(group, host);
         } else {
-            let none = BTreeSet::new();
-            host.groups.regions_mut().update(group, || Region::group(group, name.as_ref().map_or("", RegionName::as_str)), &none, &none);
-            self.start_from_log(group, host);
+            let name = name.as_ref().map_or("", RegionName::as_str);
+            if !host.groups.overview().contains(group) {
+                let installed = if group.is_state_machine() { host.groups.state_machine(group, name) } else { Region::group(group, name) };
+                host.groups.regions_mut().install(installed);
+            }
+            host.groups.regions_mut().set_voters(group, &BTreeSet::new(), &BTreeSet::new());
+            if host.groups.can_run(group, name) {
+                self.start_from_log(group, host);
+            }
         }
     }
 
@@ -224,6 +243,10 @@ impl RegionCopies {
         let group = replacement.group;
         let log = match replacement.new_log {
             NewLog::Empty { ballot } => ballot.map(|hard_state| RecoveredRaftLog { hard_state: Some(hard_state), ..Default::default() }),
+            NewLog::Moved { log, fixed } => {
+                self.on_log_moved(fixed);
+                Some(log)
+            }
             NewLog::Continued { log, source } => {
                 // If the node has given up its id meanwhile, the new log is dropped, and the source is still needed.
                 if host.view().has_taken_part(group) {
@@ -246,7 +269,7 @@ impl RegionCopies {
     }
 
     /// What the leader of a region must tell the control plane: that the group has the wanted voters and needs no
-    /// others, or, after a recovery of the cluster, that the group exists.
+    /// others, or that the group exists, although the cluster state lacks it.
     pub(crate) fn due_report(&self, host: &HostView<'_>) -> Option<ControlOperation> {
         let state = host.own.cluster_state?;
         let is_due = |group: &GroupId, voters: &BTreeSet<NodeId>| {
@@ -254,7 +277,9 @@ impl RegionCopies {
         };
         let settled = host.groups.overview().settled_regions().find(|(group, voters)| is_due(group, voters));
         let confirmation = settled.map(|(group, voters)| ControlOperation::ConfirmRegionVoters { node: host.node, group, voters });
-        confirmation.or_else(|| host.groups.overview().led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host)))
+        confirmation
+            .or_else(|| host.groups.overview().led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host)))
+            .or_else(|| host.groups.programs().into_iter().find_map(|name| fixed_groups::adoption(name, state, host)))
     }
 
     /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.
@@ -262,7 +287,7 @@ impl RegionCopies {
         let RegionLabel { name, size } = self.set_aside.labels.get(&group)?.clone();
         let is_needed = match state.regions().get(&group) {
             Some(region) => voters.iter().any(|voter| state.is_member(*voter) && !region.has_member(*voter)),
-            None => state.region(&name).is_some() || state.regions().len() < MAX_REGIONS,
+            None => state.region(&name).is_some() || state.has_room_for(group),
         };
         let is_possible = state.has_feature(feature::REGION_COPIES) && state.may_adopt_region(host.node, &name, group);
         (is_needed && is_possible).then_some(ControlOperation::AdoptRegion { node: host.node, name, size, group, voters })

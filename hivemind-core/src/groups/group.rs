@@ -159,6 +159,11 @@ impl Group {
         self.failure.as_ref().map(|failure| failure.kind)
     }
 
+    /// Whether the node has no log, and has never heard a leader.
+    pub(super) fn is_unused(&self) -> bool {
+        self.failure.is_none() && self.replica.status.term == 0
+    }
+
     pub(super) fn is_lost(&self) -> bool {
         matches!(self.failure_kind(), Some(FailureKind::LogLost { .. }))
     }
@@ -402,7 +407,8 @@ mod tests {
     fn the_requests_to_a_region_that_returns_have_new_ids() {
         let (mut groups, mut test, region) = (Groups::new(Vec::new()), TestContext::new(1), GroupId(100));
         let mut first_id = || {
-            groups.regions_mut().update(region, || Region::group(region, "eu"), &BTreeSet::from([id(2)]), &BTreeSet::new());
+            groups.regions_mut().install(Region::group(region, "eu"));
+            groups.regions_mut().set_voters(region, &BTreeSet::from([id(2)]), &BTreeSet::new());
             groups.propose(Call { request: RequestId(1), is_patient: false }, region, Vec::new().into(), &test.ctx());
             groups.process(&mut test.ctx());
             groups.regions_mut().remove(region, &mut test.ctx());

@@ -12,12 +12,18 @@ use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::raft::{LogEnd, SnapshotError};
 use crate::storage::RecoveredRaftLog;
+use crate::wire::region::RegionName;
+
+/// Creates a replica with the initial data, for any group.
+pub(super) type ReplicaFactory = Box<dyn Fn(GroupId) -> Box<dyn Replica> + Send>;
 
 /// A group that a node installs.
 pub struct InstalledGroup {
     pub(super) id: GroupId,
     pub(super) name: String,
     pub(super) replica: Box<dyn Replica>,
+    /// Set for the state machine of a program.
+    pub(super) program: Option<(RegionName, ReplicaFactory)>,
 }
 
 impl InstalledGroup {
@@ -27,7 +33,15 @@ impl InstalledGroup {
     /// If `id` is [`GroupId::CONTROL`].
     pub fn new<D: ReplicatedData>(id: GroupId, data: D) -> Self {
         assert_ne!(id, GroupId::CONTROL, "the control plane's group is always installed");
-        InstalledGroup { id, name: id.to_string(), replica: Box::new(ReplicaSlot::new(id, data)) }
+        InstalledGroup { id, name: id.to_string(), replica: Box::new(ReplicaSlot::new(id, data)), program: None }
+    }
+
+    /// Installs the state machine of a program. It becomes a region, and requests reach it under [`GroupId::of_state_machine`].
+    #[doc(hidden)]
+    pub fn state_machine<D: ReplicatedData>(name: RegionName, data: D) -> Self {
+        let id = GroupId::of_state_machine(name.as_str());
+        let factory: ReplicaFactory = Box::new(move |group| Box::new(ReplicaSlot::new(group, data.clone())));
+        InstalledGroup { id, name: name.to_string(), replica: factory(id), program: Some((name, factory)) }
     }
 
     /// Sets the name of the data for messages. Default: the id of the group.

@@ -19,9 +19,9 @@ impl InstalledLifecycle<'_> {
         self.groups.iter_mut().filter(|(id, _)| !id.is_created_region()).map(|(&id, group)| (id, group))
     }
 
-    /// Bootstraps the installed groups with this node as their only voter.
-    pub(crate) fn bootstrap(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
-        for (_, group) in self.iter_mut() {
+    /// Bootstraps the installed groups with this node as their only voter, except the `skipped` ones.
+    pub(crate) fn bootstrap(&mut self, node: NodeId, skipped: &BTreeSet<GroupId>, seed: u64, ctx: &mut Context<'_>) {
+        for (_, group) in self.iter_mut().filter(|(id, _)| !skipped.contains(id)) {
             group.bootstrap(node, &BTreeSet::from([node]), seed, ctx);
             group.process(ctx);
         }
@@ -59,7 +59,9 @@ impl InstalledLifecycle<'_> {
     /// The logs with which the installed groups continue with this node as their only voter in `generation`, `steps` generations later.
     /// Groups that have stopped on this node are left out.
     pub(crate) fn logs_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
-        self.iter_mut().filter_map(|(id, group)| Some((id, group.log_as_sole_voter(generation, steps, ctx)?))).collect()
+        // An empty state machine would hide the copies of other hosts.
+        let continued = self.iter_mut().filter(|(id, group)| !(id.is_state_machine() && group.is_unused()));
+        continued.filter_map(|(id, group)| Some((id, group.log_as_sole_voter(generation, steps, ctx)?))).collect()
     }
 
     /// Stops the groups that have the voters of the control plane, because a new generation replaces their logs.

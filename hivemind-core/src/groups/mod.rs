@@ -3,7 +3,8 @@
 //! There are two kinds:
 //! - *Installed* groups have the voters of the control plane. All voters install the same ones. The first node of a cluster bootstraps them.
 //! - The groups of *regions* come and go with the events of the cluster (`RegionLifecycle`). The control plane chooses their voters. The first ones
-//!   bootstrap the group together, so it decides nothing before a majority of them runs.
+//!   bootstrap the group together, so it decides nothing before a majority of them runs. Their content is records, or the state machine of a
+//!   program (`state_machines`).
 //!
 //! The leader of each group adds and removes voters until they are the wanted ones. The membership of a node does not end while a group still needs its vote
 //! (`Overview::needed_voters`).
@@ -35,6 +36,7 @@ mod installed_group;
 mod installed_lifecycle;
 pub(crate) mod json_digest;
 mod leader_moves;
+mod opaque_state;
 mod orderly_stop;
 mod overview;
 pub(crate) mod program;
@@ -45,6 +47,7 @@ mod replica_slot;
 mod replicated_state;
 mod requests;
 mod silent_hosts;
+mod state_machines;
 mod versions;
 mod voter_changes;
 mod worker;
@@ -79,6 +82,7 @@ use self::region_lifecycle::RegionLifecycle;
 pub(crate) use self::region_lifecycle::RegionPart;
 use self::replica::ReplicaInput;
 pub(crate) use self::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
+use self::state_machines::Program;
 pub(crate) use self::worker::Workplace;
 pub use self::worker::{Task, Workers};
 use crate::cluster_state::ClusterState;
@@ -118,6 +122,8 @@ pub(crate) enum GroupsOutput {
 /// All groups of a node except the control plane's. It passes inputs to them. Each other subject has a type that borrows the groups.
 pub(crate) struct Groups {
     groups: BTreeMap<GroupId, Group>,
+    /// By their fixed ids.
+    programs: BTreeMap<GroupId, Program>,
     /// Answers to requests about groups that do not exist.
     refusals: VecDeque<GroupsOutput>,
     /// The groups that [`Groups::process`] must process.
@@ -129,10 +135,12 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
-    pub(crate) fn new(installed: Vec<InstalledGroup>) -> Groups {
+    pub(crate) fn new(mut installed: Vec<InstalledGroup>) -> Groups {
+        let programs = Program::take_from(&mut installed);
         let groups = installed.into_iter().map(|group| (group.id, Group::new(group))).collect();
         Groups {
             groups,
+            programs,
             refusals: VecDeque::new(),
             changed: BTreeSet::new(),
             environment: Environment::default(),
@@ -297,7 +305,11 @@ impl Groups {
     ) -> Result<(), &'static str> {
         let Some(group) = self.groups.get_mut(&id) else {
             // The sender may know earlier that a region was created, or later that it was deleted.
-            return if id.is_created_region() { Ok(()) } else { Err("a message of a Raft group that this node does not know") };
+            return if id.is_created_region() || id.is_state_machine() {
+                Ok(())
+            } else {
+                Err("a message of a Raft group that this node does not know")
+            };
         };
         // A voter of the group may have left the control plane before. A new learner does not know the voters yet.
         let is_voter = group.is_known_voter(from)
@@ -389,6 +401,7 @@ impl Groups {
 
     /// Proposes a command. The outcome follows once as [`GroupsOutput::Outcome`].
     pub(crate) fn propose(&mut self, call: Call, id: GroupId, command: GroupRequest, ctx: &Context<'_>) {
+        let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
             return self.refusals.push_back(GroupsOutput::Outcome { request: call.request, outcome: GroupOutcome::NoLeader });
         };
@@ -399,6 +412,7 @@ impl Groups {
     /// Starts a linearizable read, which needs a copy of the data on this node. The answer follows once as
     /// [`GroupsOutput::Read`].
     pub(crate) fn read(&mut self, request: RequestId, id: GroupId, ctx: &mut Context<'_>) {
+        let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
             return self.refusals.push_back(GroupsOutput::Read { request, is_confirmed: false });
         };
@@ -409,6 +423,7 @@ impl Groups {
     /// Asks about the data of a group: on this node if it has a copy, otherwise on a voter. The answer follows once as
     /// [`GroupsOutput::Answer`].
     pub(crate) fn query(&mut self, request: RequestId, id: GroupId, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
+        let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
             return self.refusals.push_back(GroupsOutput::Answer { request, answer: None });
         };

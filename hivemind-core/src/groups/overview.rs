@@ -15,6 +15,7 @@ use crate::node_message::copy_report::{CopyProgress, CopyReport};
 use crate::raft::RepairCounts;
 use crate::raft::configuration::Configuration;
 use crate::time::Time;
+use crate::wire::feature;
 
 /// The state of a group on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,9 +69,18 @@ impl<'a> Overview<'a> {
         self.groups.keys().copied().filter(|id| id.is_created_region())
     }
 
+    pub(crate) fn contains(self, id: GroupId) -> bool {
+        self.groups.contains_key(&id)
+    }
+
     /// Whether this node runs a replica of a group, or cannot run one before its next start.
     pub(crate) fn is_started(self, id: GroupId) -> bool {
         self.groups.get(&id).is_some_and(|group| group.replica.status.node.is_some() || group.failure.is_some())
+    }
+
+    /// Whether a running replica has a copy of the data.
+    pub(crate) fn has_data(self, id: GroupId) -> bool {
+        self.replica(id).is_some_and(|status| status.position.is_some())
     }
 
     /// Whether this node knows that its replica is not part of the group any more.
@@ -109,7 +119,8 @@ impl<'a> Overview<'a> {
     pub(crate) fn needed_voters(self, cluster_state: &ClusterState, own: NodeId) -> BTreeSet<NodeId> {
         let mut voters = BTreeSet::new();
         for (id, group) in self.groups {
-            if id.is_created_region() || group.failure_kind() == Some(FailureKind::Stopped) {
+            let is_missing = id.is_state_machine() && group.is_unused() && cluster_state.has_feature(feature::V0_1_3);
+            if id.is_created_region() || is_missing || group.failure_kind() == Some(FailureKind::Stopped) {
                 continue;
             }
             match group.replica.status.needed_voters.clone() {

@@ -1,7 +1,7 @@
 //! Creates, starts, stops and removes the groups of regions.
 //!
 //! ```text
-//! unknown --update--> known --start--> running
+//! unknown --install-> known --start--> running
 //!         <--remove--       <--stop---
 //! ```
 //!
@@ -39,16 +39,16 @@ pub(crate) struct RegionLifecycle<'a> {
 }
 
 impl RegionLifecycle<'_> {
-    /// Installs the group of a region, or updates its voters. `voters` are the wanted voters, and `leaving` former ones.
-    pub(crate) fn update(
-        &mut self,
-        id: GroupId,
-        install: impl FnOnce() -> InstalledGroup,
-        voters: &BTreeSet<NodeId>,
-        leaving: &BTreeSet<NodeId>,
-    ) {
-        let group =
-            self.groups.entry(id).or_insert_with(|| self.environment.new_group(install()).with_requests_after(*self.last_removed_request));
+    /// Adds the group of a region that this node does not know yet.
+    pub(crate) fn install(&mut self, installed: InstalledGroup) {
+        let former =
+            self.groups.insert(installed.id, self.environment.new_group(installed).with_requests_after(*self.last_removed_request));
+        debug_assert!(former.is_none(), "a group is installed once");
+    }
+
+    /// `voters` are the wanted voters of a region, and `leaving` former ones.
+    pub(crate) fn set_voters(&mut self, id: GroupId, voters: &BTreeSet<NodeId>, leaving: &BTreeSet<NodeId>) {
+        let Some(group) = self.groups.get_mut(&id) else { return };
         let voters = voters.iter().map(|node| (*node, VotingStatus::Voter));
         group.set_members(&leaving.iter().map(|node| (*node, VotingStatus::None)).chain(voters).collect());
     }

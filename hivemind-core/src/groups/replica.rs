@@ -246,6 +246,8 @@ pub(super) trait Replica: Send {
     fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError>;
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>);
     fn stop(&mut self);
+    /// A log from which the running replica can [recover](Replica::recover). `None` while it gets the data of the leader.
+    fn export_log(&self) -> Option<RecoveredRaftLog>;
     /// The log with which this node continues the group alone. Without a copy of the data, the group starts with its initial data.
     fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError>;
     /// The end of the log, with the entries that are not known to be committed.

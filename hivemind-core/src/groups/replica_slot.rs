@@ -454,6 +454,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Ok((LogEnd::of_backup(state.log_time()), Box::new(Frozen { state, tail: Vec::new() })))
     }
 
+    fn export_log(&self) -> Option<RecoveredRaftLog> {
+        self.group.as_ref()?.export_log()
+    }
+
     fn ballot(&self) -> Option<Bytes> {
         self.group.as_ref().map(RaftGroup::ballot)
     }

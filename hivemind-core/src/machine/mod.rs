@@ -414,18 +414,25 @@ impl Machine {
     pub fn groups(&self) -> impl Iterator<Item = GroupStatus> {
         // After a recovery, the node may still run a group that the cluster does not know.
         let is_known = |group| self.event_log.as_ref().is_some_and(|log| log.cluster_state().regions().contains_key(&group));
-        self.groups.overview().statuses().filter(move |status| !status.group.is_created_region() || is_known(status.group))
+        let exists = move |group: GroupId| if group.is_created_region() { is_known(group) } else { !self.groups.is_missing(group) };
+        self.groups.overview().statuses().filter(move |status| exists(status.group))
+    }
+
+    /// The group that the [fixed id](GroupId::of_state_machine) of a state machine stands for now. Any other id stands for itself.
+    #[doc(hidden)]
+    pub fn current_group(&self, group: GroupId) -> GroupId {
+        self.groups.current(group)
     }
 
     /// The term of such a group, which rises with each election. `None` unless this node is a voter or learner of the group.
     pub fn group_term(&self, group: GroupId) -> Option<u64> {
-        self.groups.overview().term(group)
+        self.groups.overview().term(self.groups.current(group))
     }
 
     /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group. If a
     /// [worker](Machine::use_workers) has the data, this waits for the end of its task.
     pub fn group_data<D: ReplicatedData>(&self, group: GroupId) -> Option<&D> {
-        self.groups.contents().data(group)
+        self.groups.contents().data(self.groups.current(group))
     }
 
     /// The body of a section that this node has published.

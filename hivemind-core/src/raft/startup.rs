@@ -184,6 +184,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.persist(number, writes);
     }
 
+    /// A log from which this node continues as after a restart. `None` while it gets the state of the leader.
+    pub(crate) fn export_log(&self) -> Option<RecoveredRaftLog> {
+        if self.has_diverged() {
+            return None;
+        }
+        self.raft.export_log(self.state.as_ref())
+    }
+
     /// The log with which this node continues from `state`. It replaces all entries on disk.
     pub(crate) fn log_from(&self, state: S) -> RecoveredRaftLog {
         log_of_snapshot(state, (self.raft.last_index() + 1, self.raft.term() + 1))

@@ -369,6 +369,12 @@ impl GroupId {
         GroupId(self.0 | Self::STATE_MACHINE_BIT)
     }
 
+    /// The *fixed id* of a state machine. Drivers address it by this id, and its group has it until the feature `v0-1-3` is enabled.
+    #[doc(hidden)]
+    pub fn of_state_machine(name: &str) -> GroupId {
+        GroupId(crc32fast::hash(name.as_bytes()) & (Self::STATE_MACHINE_BIT - 1)).for_state_machine()
+    }
+
     fn without_content(self) -> u32 {
         if self.is_created_region() { self.0 & !Self::STATE_MACHINE_BIT } else { self.0 }
     }

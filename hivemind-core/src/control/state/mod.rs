@@ -187,12 +187,12 @@ impl ReplicatedState {
             ControlOperation::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
             ControlOperation::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),
             ControlOperation::CreateRegion { name, voters } => regions::create(cluster_state, name, *voters),
-ControlOperation::CreateStateMachine { name, voters } => {
-cluster_state.require_feature(command.required_feature())?;
-regions::create_with(cluster_state, name, *voters, regions::Content::StateMachine)
-}
-ControlOperation::DeclareStateMachines { node, names } => return state_machines::declare(cluster_state, *node, names),
-ControlOperation::AdoptStateMachine { node, name, voters } => return state_machines::adopt(cluster_state, *node, name, voters),
+            ControlOperation::CreateStateMachine { name, voters } => {
+                cluster_state.require_feature(command.required_feature())?;
+                regions::create_with(cluster_state, name, *voters, regions::Content::StateMachine)
+            }
+            ControlOperation::DeclareStateMachines { node, names } => return state_machines::declare(cluster_state, *node, names),
+            ControlOperation::AdoptStateMachine { node, name, voters } => return state_machines::adopt(cluster_state, *node, name, voters),
             ControlOperation::DeleteRegion { name } => regions::delete(cluster_state, name),
             ControlOperation::SetRegionVoters { group, voters } => {
                 refuse_votes(voters.iter().any(is_ephemeral), [])?;

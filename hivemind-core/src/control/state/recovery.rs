@@ -108,7 +108,8 @@ impl ReplicatedState {
         }
         self.cluster_state.begin_generation(recovery, until);
         // The former events lead to a position that no member of the new generation can have.
-        self.tail = StoredEvents::default();self.continue_state_machines(node, &lost);
+        self.tail = StoredEvents::default();
+        self.continue_state_machines(node, &lost);
         self
     }
 }

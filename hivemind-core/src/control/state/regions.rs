@@ -17,16 +17,21 @@ use crate::wire::site::SiteName;
 
 /// What a region replicates.
 #[derive(Clone, Copy)]
-pub(super) enum Content { Records, StateMachine }
+pub(super) enum Content {
+    Records,
+    StateMachine,
+}
 
 impl Content {
-fn of(group: GroupId) -> Self { if group.is_state_machine() { Content::StateMachine } else { Content::Records } }
+    fn of(group: GroupId) -> Self {
+        if group.is_state_machine() { Content::StateMachine } else { Content::Records }
+    }
 }
 
 pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8) -> Decision {
-// Records would take the name from the program that waits for it.
-let is_installed = cluster_state.members().keys().any(|node| cluster_state.has_installed(*node, name));
-create_with(cluster_state, name, voters, if is_installed { Content::StateMachine } else { Content::Records })
+    // Records would take the name from the program that waits for it.
+    let is_installed = cluster_state.installed_state_machines().any(|installed| installed == name);
+    create_with(cluster_state, name, voters, if is_installed { Content::StateMachine } else { Content::Records })
 }
 
 pub(super) fn create_with(cluster_state: &ClusterState, name: &RegionName, voters: u8, content: Content) -> Decision {
@@ -37,13 +42,13 @@ pub(super) fn create_with(cluster_state: &ClusterState, name: &RegionName, voter
         return Err(ControlRefusal::RegionSize);
     }
     let group = new_group(cluster_state, content)?;
-change(cluster_state, group, new_region(cluster_state, group, name.clone(), voters)?)
+    change(cluster_state, group, new_region(cluster_state, group, name.clone(), voters)?)
 }
 
 /// A region without voters.
 pub(super) fn new_region(cluster_state: &ClusterState, group: GroupId, name: RegionName, size: u8) -> Result<RegionInfo, ControlRefusal> {
     if !cluster_state.has_room_for(group) {
-let limit = if group.is_state_machine() { MAX_STATE_MACHINES } else { MAX_REGIONS };
+        let limit = if group.is_state_machine() { MAX_STATE_MACHINES } else { MAX_REGIONS };
         return invalid(format!("there are already {limit} {}s; delete one first", group.kind()));
     }
     let (voters, leaving, reported) = Default::default();
@@ -83,7 +88,7 @@ pub(super) fn set_voters(cluster_state: &ClusterState, group: GroupId, voters: &
     }
     let reported = if region.reported.is_empty() { voters } else { &region.reported };
     let size = cluster_state.wanted_size(region);
-change(cluster_state, group, RegionInfo { size, voters: voters.clone(), leaving, reported: reported.clone(), ..region.clone() })
+    change(cluster_state, group, RegionInfo { size, voters: voters.clone(), leaving, reported: reported.clone(), ..region.clone() })
 }
 
 /// The Raft group has these voters and no others.
@@ -110,14 +115,16 @@ pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId
 
 /// Gives a region a new Raft group, which begins with the copy of `node`.
 fn continue_on(cluster_state: &ClusterState, node: NodeId, region: RegionInfo, former: GroupId) -> Decision {
-let mut voters = BTreeSet::new();
-let mut leaving = BTreeSet::new();
-if former.is_state_machine() && !cluster_state.has_installed(node, &region.name) {
-// It cannot run the copy, so it holds it for the first voter, which the planner chooses.
-leaving.insert(node);
-} else { voters.insert(node); }
-let region = RegionInfo { reported: voters.clone(), voters, leaving, has_started: false, recovered_from: Some(former), ..region };
-change(cluster_state, new_group(cluster_state, Content::of(former))?, region)
+    let mut voters = BTreeSet::new();
+    let mut leaving = BTreeSet::new();
+    if former.is_state_machine() && !cluster_state.has_installed(node, &region.name) {
+        // It cannot run the copy, so it holds it for the first voter, which the planner chooses.
+        leaving.insert(node);
+    } else {
+        voters.insert(node);
+    }
+    let region = RegionInfo { reported: voters.clone(), voters, leaving, has_started: false, recovered_from: Some(former), ..region };
+    change(cluster_state, new_group(cluster_state, Content::of(former))?, region)
 }
 
 /// Like [`recover`], but with the copy of any host of the region. The cluster may not know the region.
@@ -129,9 +136,10 @@ pub(super) fn continue_with_copy(
 ) -> Decision {
     cluster_state.require_member(node)?;
     let known = cluster_state.region(&name);
-let is_forgotten_state_machine = known.is_none() && cluster_state.has_feature(V0_1_3)
-&& replaces.is_some_and(|group| group.is_state_machine() && !cluster_state.regions().contains_key(&group));
-if known.map(|(group, _)| group) != replaces && !is_forgotten_state_machine {
+    let is_forgotten_state_machine = known.is_none()
+        && cluster_state.has_feature(V0_1_3)
+        && replaces.is_some_and(|group| group.is_state_machine() && !cluster_state.regions().contains_key(&group));
+    if known.map(|(group, _)| group) != replaces && !is_forgotten_state_machine {
         return Err(ControlRefusal::Outdated);
     }
     if !cluster_state.may_have_region(node, &name) {
@@ -139,8 +147,8 @@ if known.map(|(group, _)| group) != replaces && !is_forgotten_state_machine {
     }
     // No region has the group of the control plane, so it stands for an unknown one.
     let former = replaces.unwrap_or(GroupId::CONTROL);
-let region = known.map_or_else(|| new_region(cluster_state, former, name.clone(), size), |(_, region)| Ok(region.clone()))?;
-continue_on(cluster_state, node, region, former)
+    let region = known.map_or_else(|| new_region(cluster_state, former, name.clone(), size), |(_, region)| Ok(region.clone()))?;
+    continue_on(cluster_state, node, region, former)
 }
 
 /// Takes over a running Raft group whose events a recovery of the cluster has discarded. It replaces an earlier group of the region.
@@ -189,8 +197,11 @@ impl ReplicatedState {
 }
 
 pub(super) fn new_group(cluster_state: &ClusterState, content: Content) -> Result<GroupId, ControlRefusal> {
-    let next = match content { Content::Records => cluster_state.next_region(), Content::StateMachine => cluster_state.next_state_machine() };
-next.ok_or_else(|| ControlRefusal::Invalid { reason: "the cluster has created too many regions".into() })
+    let next = match content {
+        Content::Records => cluster_state.next_region(),
+        Content::StateMachine => cluster_state.next_state_machine(),
+    };
+    next.ok_or_else(|| ControlRefusal::Invalid { reason: "the cluster has created too many regions".into() })
 }
 
 pub(super) fn change(cluster_state: &ClusterState, group: GroupId, region: RegionInfo) -> Decision {

@@ -10,15 +10,20 @@ use crate::wire::{codec, feature};
 /// The version of the format without the features `credentials-2`, `timing`, `hosts-2` and `sites`.
 pub(crate) const VERSION: u8 = 6;
 /// The version with one of them: their data follows the cluster state. Ephemeral hosts and fixed sites, if there were any, are at the end.
-pub(crate) const NEWEST_VERSION: u8 = 7;
+const EXTENDED_VERSION: u8 = 7;
+/// The version with the feature `v0-1-3`: the cluster state ends with the hosts of state machines.
+pub(crate) const NEWEST_VERSION: u8 = 8;
 /// The maximum size of a snapshot in bytes: 64 MiB.
 pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The version in which a state is written.
 pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
+    if state.cluster_state.has_feature(feature::V0_1_3) {
+        return NEWEST_VERSION;
+    }
     if [feature::CREDENTIALS_2, feature::TIMING, feature::HOSTS_2, feature::SITES].iter().any(|name| state.cluster_state.has_feature(name))
     {
-        NEWEST_VERSION
+        EXTENDED_VERSION
     } else {
         VERSION
     }

@@ -208,7 +208,7 @@ impl Network {
         net.latency = (Duration::from_millis(1), Duration::from_millis(1));
         net.log = Some(Vec::new());
         net.start_node(V1, Node { seed, nonces: 100, ..Node::default() });
-        net.with(V1, |node, ctx| node.control = Some(ControlPlane::bootstrap(ClusterId(7), 9, first_member(), Default::default(), seed, ctx)));
+        net.with(V1, |node, ctx| node.control = Some(ControlPlane::bootstrap(ClusterId(7), 9, first_member(), seed, ctx)));
         net
     }
 

@@ -10,4 +10,5 @@ mod problems;
 mod region_problems;
 pub(crate) mod replica_panics;
 mod site_problems;
+mod state_machine_problems;
 pub(super) mod steady_clock;

@@ -6,6 +6,7 @@ use super::comparison_problems::comparison_problems;
 use super::problem_monitor::MAX_LISTED;
 use super::region_problems::{name_of, region_problems};
 use super::site_problems;
+use super::state_machine_problems::state_machine_problems;
 use crate::cluster_state::ClusterState;
 use crate::context::DropReason;
 use crate::control::{ControlPlane, VoterProblem};
@@ -133,6 +134,9 @@ impl Machine {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
             for message in comparison_problems(self.node(), self.control.as_deref(), &self.groups, state) {
                 add(ProblemKind::Storage, message);
+            }
+            if self.phase == Phase::Member && !self.condition_monitor.condition().degraded {
+                state_machine_problems(self.node(), &self.groups, state).into_iter().for_each(|message| add(ProblemKind::Region, message));
             }
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
             if self.control.as_deref().is_some_and(ControlPlane::is_leader) {

@@ -394,6 +394,15 @@ impl Machine {
         }
     }
 
+    /// Tells the cluster which state machines this node can run, if that has changed.
+    fn declare_state_machines(&mut self) {
+        let node = self.node();
+        let state = self.event_log.as_ref().map(EventLog::cluster_state).filter(|state| state.has_feature(feature::V0_1_3));
+        if let Some(names) = state.and_then(|state| state.new_declaration(node, self.groups.programs())) {
+            self.propose(ControlOperation::DeclareStateMachines { node, names }, ProposalOrigin::Node);
+        }
+    }
+
     /// As the leader, sets the log clock back if it is ahead of the wall clocks of most members.
     fn correct_log_clock(&mut self) {
         let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return };
@@ -429,6 +438,9 @@ impl Machine {
             {
                 self.propose(command, ProposalOrigin::Node);
             }
+            if self.groups.has_replaced_fixed_group() {
+                self.with_copies(RegionCopies::update_regions);
+            }
             self.with_copies(RegionCopies::review_copies);
             let is_pending = self.has_own_proposal();
             for command in self.admission.repeat_return(is_pending, &own_membership!(self), &context!(self)) {
@@ -441,6 +453,7 @@ impl Machine {
             self.start_missing_groups(is_pending);
             if !is_pending {
                 self.correct_log_clock();
+                self.declare_state_machines();
             }
         }
         self.with_copies(RegionCopies::finish_copy_repair);

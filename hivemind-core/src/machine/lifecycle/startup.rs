@@ -203,7 +203,7 @@ impl Machine {
             (Some(identity), Some(_)) if bootstrap_is_unfinished && identity.node == FIRST => {
                 let unfinished = ClusterBootstrap { cluster: identity.cluster, tag: identity.epoch.tag };
                 // New logs replace those of the first attempt, which must not be taken for the copies of this node.
-                drop(self.copies.take_installed_logs());
+                drop(self.copies.take_installed_logs(&self.groups));
                 self.bootstrap_cluster(unfinished);
             }
             (Some(identity), _) => {
@@ -273,7 +273,14 @@ impl Machine {
             grants: Grants::everything(),
             joined: Index(0),
         };
-        let mut control = ControlPlane::bootstrap(bootstrap.cluster, bootstrap.tag, first, self.raft_seed, &mut context!(self));
+        let mut control = ControlPlane::bootstrap_with(
+            bootstrap.cluster,
+            bootstrap.tag,
+            first,
+            self.groups.programs(),
+            self.raft_seed,
+            &mut context!(self),
+        );
         let mut writes = vec![Write::Identity(identity.clone())];
         identity.raft_groups.insert(GroupId::CONTROL);
         self.identity = Some(identity.clone());
@@ -283,7 +290,10 @@ impl Machine {
                 self.effects.store(std::mem::take(&mut writes), AfterWrite::Control { number, node: FIRST }, &mut self.out);
             }
         }
-        self.groups.installed_mut().bootstrap(FIRST, self.raft_seed, &mut context!(self));
+        // The state machines that are regions start when the node is a member.
+        let regions = control.cluster_state().into_iter().flat_map(|state| state.regions().values());
+        let later: BTreeSet<GroupId> = regions.map(|region| GroupId::of_state_machine(region.name.as_str())).collect();
+        self.groups.installed_mut().bootstrap(FIRST, &later, self.raft_seed, &mut context!(self));
         while let Some(output) = self.groups.poll_output() {
             if let GroupsOutput::Persist { group, number, writes } = output {
                 identity.raft_groups.insert(group);
@@ -335,7 +345,7 @@ impl Machine {
 
     /// Continues the groups that have the voters of the control plane. The regions continue when the node has its cluster state.
     pub(crate) fn recover_installed_groups(&mut self) {
-        let logs = self.copies.take_installed_logs();
+        let logs = self.copies.take_installed_logs(&self.groups);
         let former = self.identity.as_ref().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
         let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
         self.groups.installed_mut().recover(node, &logs, &former, self.raft_seed, &mut context!(self));

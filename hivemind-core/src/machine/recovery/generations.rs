@@ -179,7 +179,7 @@ impl Machine {
 
     /// The new logs of the other Raft groups are durable.
     pub(crate) fn start_groups(&mut self) {
-        let logs = self.copies.take_installed_logs();
+        let logs = self.copies.take_installed_logs(&self.groups);
         let former = logs.keys().copied().collect();
         let node = self.node();
         self.groups.installed_mut().recover(node, &logs, &former, self.raft_seed, &mut context!(self));

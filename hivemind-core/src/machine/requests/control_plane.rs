@@ -38,13 +38,18 @@ pub(crate) type ControlClient = GroupClient<ControlOperation, ProposalTag>;
 impl Machine {
     /// Whether a group has the voters of the control plane, and this node hears no leader of either.
     pub(crate) fn is_degraded_for(&self, group: GroupId) -> bool {
+        let group = self.groups.current(group);
+        let has_same_voters = || match self.event_log.as_ref().map(EventLog::cluster_state) {
+            Some(state) if group.is_state_machine() => state.regions().get(&group).is_none_or(|region| state.voters().eq(region.members())),
+            _ => !group.is_created_region(),
+        };
         let hears_leader = || {
             self.groups
                 .overview()
                 .time_without_leader(group, self.now.time)
                 .is_some_and(|time| time < self.settings.control.voter_degraded_after)
         };
-        self.condition_monitor.condition().degraded && !group.is_created_region() && !hears_leader()
+        self.condition_monitor.condition().degraded && has_same_voters() && !hears_leader()
     }
 
     /// Whether a proposal of the machine itself waits for its outcome.

@@ -166,6 +166,12 @@ impl Machine {
                     self.start_resync();
                 }
             }
+            Event::RegionChanged { group, region, .. } if group.is_state_machine() && region.has_member(own) => {
+                let state = self.event_log.as_ref().map(|log| log.cluster_state());
+                if state.is_some_and(|state| !state.is_sufficient_for(own)) {
+                    self.start_resync();
+                }
+            }
             // If a process on a copy of the data folder changed the addresses, it has probably published a config too.
             Event::AddressesChanged { node, .. } if *node == own && self.phase == Phase::Member => {
                 if let Some(log) = &self.event_log {

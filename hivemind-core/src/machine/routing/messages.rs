@@ -82,7 +82,7 @@ impl Machine {
         let region = state.and_then(|state| state.regions().get(&group));
         let member = state.and_then(|state| state.member(from));
         let may_vote = member.is_some_and(|member| match region {
-            Some(region) => member.performs(region.name.role().as_str()),
+            Some(region) => state.is_some_and(|state| state.takes_part(from, &region.name)),
             None => member.voter_eligible,
         });
         self.groups.handle_message((from, may_vote), group, message, &mut context!(self)).map_err(DropReason::Invalid)

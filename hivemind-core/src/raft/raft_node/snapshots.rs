@@ -12,7 +12,7 @@ use crate::ids::{Digest256, NodeId};
 use crate::message::{SnapshotChunk, SnapshotChunkRequest};
 use crate::raft::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
 use crate::raft::{EncodedSnapshot, SnapshotError, StateMachine, encode_snapshot, message_validation, raft_log};
-use crate::storage::RaftWrite;
+use crate::storage::{RaftWrite, RecoveredRaftLog};
 use crate::time::Time;
 
 /// The maximum size of the log entries that stay although a snapshot covers them: 8 MiB, and more while a snapshot is being sent.
@@ -79,6 +79,22 @@ impl From<SnapshotError> for ChunkError {
 }
 
 impl<S: StateMachine> RaftNode<S> {
+    /// A log with all votes and entries of this node. `state` is at the applied index. `None` while it installs a snapshot of the leader.
+    pub(in crate::raft) fn export_log(&self, state: Option<&S>) -> Option<RecoveredRaftLog> {
+        let store = self.raft.store();
+        if self.applied_index < store.snapshot_index() {
+            return None;
+        }
+        let mut log = RecoveredRaftLog::default();
+        if let Some(state) = state {
+            let term = store.term_of(self.applied_index)?;
+            let snapshot = raft_log::snapshot_of(encode_snapshot(state.clone(), self.applied_index), term);
+            log.apply(raft_log::snapshot_write(&snapshot));
+        }
+        log.apply(raft_log::log_write(Some(&self.hard_state_for_disk()), store.entries_above(self.applied_index)));
+        Some(log)
+    }
+
     /// Handles a chunk of a snapshot.
     ///
     /// # Errors

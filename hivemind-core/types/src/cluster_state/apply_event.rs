@@ -65,17 +65,17 @@ impl ClusterState {
         if let (Event::FeatureEnabled { .. }, Some(EventDetail::LeaderSiteChanged { region, site })) = (event, &detail) {
             return self.leader_site_changed(region, site.as_ref());
         }
-// Without the feature, the encoded state would lose these details.
-match (event, &detail) {
-(Event::MemberUpdated { member, .. }, Some(EventDetail::StateMachinesDeclared(names))) if self.has_feature(V0_1_3) => {
-return self.state_machines_declared(member.node, names);
-}
-(Event::RegionChanged { group, region, members }, Some(EventDetail::StateMachineAdopted)) if self.has_feature(V0_1_3) => {
-self.begin_to_follow(*group, region);
-return self.region_changed(*group, region, members);
-}
-_ => {}
-}
+        // Without the feature, the encoded state would lose these details.
+        match (event, &detail) {
+            (Event::MemberUpdated { member, .. }, Some(EventDetail::StateMachinesDeclared(names))) if self.has_feature(V0_1_3) => {
+                return self.state_machines_declared(member.node, names);
+            }
+            (Event::RegionChanged { group, region, members }, Some(EventDetail::StateMachineAdopted)) if self.has_feature(V0_1_3) => {
+                self.begin_to_follow(*group, region);
+                return self.region_changed(*group, region, members);
+            }
+            _ => {}
+        }
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
             && *detail != EventDetail::EphemeralHostGone
@@ -136,7 +136,8 @@ _ => {}
             Event::RegionDeleted { group, name, members: _ } => {
                 let region = self.regions.remove(group)?;
                 self.remember_deleted_region(name);
-                self.leader_sites.by_region.remove(&region.name);self.state_machines.following.remove(&region.name);
+                self.leader_sites.by_region.remove(&region.name);
+                self.state_machines.following.remove(&region.name);
                 region.members().for_each(|node| self.remove_if_out_of_scope(node));
                 Some(())
             }
@@ -181,7 +182,8 @@ _ => {}
         self.raft_members.remove(&node);
         self.forget_ca_key(node);
         self.restarting.remove(&node);
-        self.leave_regions(node);self.state_machines.installed.remove(&node);
+        self.leave_regions(node);
+        self.state_machines.installed.remove(&node);
         self.remove_from_lists(node, |_| true);
         if let Some((neighborhood, _)) = self.neighborhood_of(node)
             && let Some(home) = self.neighborhoods.get_mut(&neighborhood)

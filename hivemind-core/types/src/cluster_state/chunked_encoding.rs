@@ -92,7 +92,9 @@ impl ClusterState {
                 if last.is_none() && self.has_feature(SITES) {
                     put(&self.leader_sites, into);
                 }
-if last.is_none() && self.has_feature(V0_1_3) { put(&self.state_machines, into); }
+                if last.is_none() && self.has_feature(V0_1_3) {
+                    put(&self.state_machines, into);
+                }
                 last.map(|last| ClusterStateCursor::Credentials(Some(last)))
             }
         }

@@ -183,6 +183,11 @@ mod tests {
     #[test]
     fn the_encoding_of_credential_terms_is_as_released() {
         let format = crate::testing::Format::new("credential-terms", 1_u8);
-        format.with::<CredentialAdditions>("Additions").with::<EventDetail>("EventDetail").with_added_variant("EventDetail::StateMachinesDeclared", crate::wire::feature::V0_1_3).with_added_variant("EventDetail::StateMachineAdopted", crate::wire::feature::V0_1_3).assert_unchanged();
+        format
+            .with::<CredentialAdditions>("Additions")
+            .with::<EventDetail>("EventDetail")
+            .with_added_variant("EventDetail::StateMachinesDeclared", crate::wire::feature::V0_1_3)
+            .with_added_variant("EventDetail::StateMachineAdopted", crate::wire::feature::V0_1_3)
+            .assert_unchanged();
     }
 }

@@ -110,7 +110,9 @@ impl Serialize for ClusterState {
         if self.has_feature(SITES) {
             parts.serialize_element(&self.leader_sites)?;
         }
-if self.has_feature(V0_1_3) { parts.serialize_element(&self.state_machines)?; }
+        if self.has_feature(V0_1_3) {
+            parts.serialize_element(&self.state_machines)?;
+        }
         parts.end()
     }
 }
@@ -152,7 +154,9 @@ impl<'de> Visitor<'de> for StateVisitor {
         if state.has_feature(SITES) {
             state.leader_sites = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(4, &self))?;
         }
-if state.has_feature(V0_1_3) { state.state_machines = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(5, &self))?; }
+        if state.has_feature(V0_1_3) {
+            state.state_machines = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(5, &self))?;
+        }
         if !state.has_valid_leader_sites() {
             return Err(A::Error::custom(InvalidStateError::Regions));
         }
@@ -237,8 +241,8 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         let is_valid = |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= encoded.last_region;
         let are_valid = encoded.regions.iter().all(is_valid);
         let state_machines = encoded.regions.iter().filter(|(group, _)| group.is_state_machine()).count();
-let are_too_many = state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_REGIONS;
-let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
+        let are_too_many = state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_REGIONS;
+        let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
         if are_too_many || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
             return Err(InvalidStateError::Regions);
         }
@@ -277,7 +281,8 @@ let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
-            leader_sites: LeaderSites::default(),state_machines: StateMachines::default(),
+            leader_sites: LeaderSites::default(),
+            state_machines: StateMachines::default(),
             local: LocalKnowledge::default(),
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }

@@ -199,7 +199,7 @@ pub struct ClusterState {
     /// Empty in a slice.
     absent: AbsentHosts,
     leader_sites: LeaderSites,
-state_machines: StateMachines,
+    state_machines: StateMachines,
     /// Empty outside of a view.
     pub(crate) local: LocalKnowledge,
 }
@@ -240,7 +240,8 @@ impl ClusterState {
             timing: None,
             ties: HostTies::default(),
             absent: AbsentHosts::default(),
-            leader_sites: LeaderSites::default(),state_machines: StateMachines::default(),
+            leader_sites: LeaderSites::default(),
+            state_machines: StateMachines::default(),
             local: LocalKnowledge::default(),
         };
         cluster_state.add_to_lists(&first);
@@ -263,7 +264,8 @@ impl ClusterState {
         // A region that had no voters yet may have started after the last event. Other first voters would begin a second history under its id.
         self.regions =
             self.regions.iter().filter(|(_, region)| !region.reported.is_empty()).map(|(group, region)| (*group, region.clone())).collect();
-self.state_machines.following = self.state_machines.following.clone().into_iter().filter(|(name, _)| self.is_state_machine(name)).collect();
+        self.state_machines.following =
+            self.state_machines.following.clone().into_iter().filter(|(name, _)| self.is_state_machine(name)).collect();
         self.last_region = GroupId::before_regions(epoch.generation);
         self.recovery = Some(recovery);
         self.follow_until = Some(follow_until);
@@ -499,9 +501,9 @@ self.state_machines.following = self.state_machines.following.clone().into_iter(
         let has_ended = self.is_deleted_region(name, group) || self.may_be_deleted_region(name, group);
         let is_latest = self.region(name).is_none_or(|(known, _)| known <= group) && !has_ended;
         let is_unused = self.regions.get(&group).is_none_or(|region| region.name == *name);
-let has_same_content = self.region(name).is_none_or(|(known, _)| known.is_state_machine() == group.is_state_machine());
-// Version 0.1.2 would take a state machine for records.
-let is_understood = !group.is_state_machine() || self.has_feature(feature::V0_1_3);
+        let has_same_content = self.region(name).is_none_or(|(known, _)| known.is_state_machine() == group.is_state_machine());
+        // Version 0.1.2 would take a state machine for records.
+        let is_understood = !group.is_state_machine() || self.has_feature(feature::V0_1_3);
         is_earlier && is_latest && is_unused && has_same_content && is_understood && self.may_have_region(node, name)
     }
 

@@ -53,14 +53,14 @@ impl ClusterState {
     /// The members in scope that take part in a region, whether or not they vote.
     pub fn hosts_of_region(&self, region: &RegionInfo) -> impl Iterator<Item = NodeId> {
         let role = region.name.role();
-let name = region.name.clone();
-let is_state_machine = self.is_state_machine(&name);
-// The same as `takes_part`, without its search for the region: a cluster can have many members.
-let hosts = self.members.values().filter(move |member| match is_state_machine {
-true => self.has_installed(member.node, &name) && self.may_hold(member.node, &name),
-false => member.performs(role.as_str()),
-});
-hosts.map(|member| member.node)
+        let name = region.name.clone();
+        let is_state_machine = self.is_state_machine(&name);
+        // The same as `takes_part`, without its search for the region: a cluster can have many members.
+        let hosts = self.members.values().filter(move |member| match is_state_machine {
+            true => self.has_installed(member.node, &name) && self.may_hold(member.node, &name),
+            false => member.performs(role.as_str()),
+        });
+        hosts.map(|member| member.node)
     }
 
     /// Whether two members can vote in the same region. If one is on a ship, each must be able to connect to the other.

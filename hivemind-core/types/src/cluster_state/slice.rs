@@ -53,10 +53,10 @@ impl ClusterState {
 
     /// Whether `node` can start with this state.
     pub fn is_sufficient_for(&self, node: NodeId) -> bool {
-// A voter or learner gets all members from the control plane.
-let lacks_grants = self.holds_state_machine(node) && !self.raft_members.contains_key(&node);
-let needs_only_slice = !lacks_grants && self.member(node).is_some_and(|member| !member.needs_all_members());
-self.scope.is_valid_for(node) && (self.is_full() || needs_only_slice)
+        // A voter or learner gets all members from the control plane.
+        let lacks_grants = self.holds_state_machine(node) && !self.raft_members.contains_key(&node);
+        let needs_only_slice = !lacks_grants && self.member(node).is_some_and(|member| !member.needs_all_members());
+        self.scope.is_valid_for(node) && (self.is_full() || needs_only_slice)
     }
 
     /// Whether the state contains the details of a member.

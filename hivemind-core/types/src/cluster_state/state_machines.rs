@@ -45,6 +45,12 @@ impl ClusterState {
         self.state_machines.installed.get(&node).is_some_and(|names| names.contains(name))
     }
 
+    /// The state machines that members have installed, once for each member.
+    #[doc(hidden)]
+    pub fn installed_state_machines(&self) -> impl Iterator<Item = &RegionName> {
+        self.state_machines.installed.values().flatten()
+    }
+
     /// Whether a member in scope can become a voter of a region, of either content.
     pub fn takes_part(&self, node: NodeId, name: &RegionName) -> bool {
         if self.is_state_machine(name) { self.has_installed(node, name) && self.may_hold(node, name) } else { self.has_role(node, name) }

@@ -408,7 +408,7 @@ impl ControlOperation {
                 | Self::UpdateAddresses { .. }
                 | Self::UpdateMember { .. }
                 | Self::ReportReboot { .. }
-| Self::DeclareStateMachines { .. }
+                | Self::DeclareStateMachines { .. }
         )
     }
 
@@ -423,7 +423,7 @@ impl ControlOperation {
                 grants.required_feature()
             }
             Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
-Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
+            Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
             Self::MarkCutOff { .. } => Some(feature::SITES),
             Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => Some(feature::SITES),
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
@@ -480,7 +480,9 @@ Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::Adop
             | Self::UpdateMember { node, .. }
             | Self::ConfirmRegionVoters { node, .. }
             | Self::RecoverRegion { node, .. }
-            | Self::AdoptRegion { node, .. } | Self::DeclareStateMachines { node, .. } | Self::AdoptStateMachine { node, .. }
+            | Self::AdoptRegion { node, .. }
+            | Self::DeclareStateMachines { node, .. }
+            | Self::AdoptStateMachine { node, .. }
             | Self::ReportReboot { node, .. }
             | Self::ContinueRegion { node, .. } => AllowedProposers::VotersAndMember(*node),
             Self::CreateToken { .. }
@@ -520,7 +522,8 @@ Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::Adop
             | Self::ForgetHost { .. }
             | Self::ConfirmRunsEnded { .. }
             | Self::MarkCutOff { .. }
-            | Self::CreateStateMachine { .. } | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
+            | Self::CreateStateMachine { .. }
+            | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
             Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
             Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
         }
@@ -544,7 +547,9 @@ Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::Adop
             | Self::SetLeaderSite { .. }
             | Self::FixTokenSite { .. }
             | Self::FixHostSite { .. }
-            | Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::SetDrained { is_drained: true, .. } => true,
+            | Self::CreateStateMachine { .. }
+            | Self::DeclareStateMachines { .. }
+            | Self::SetDrained { is_drained: true, .. } => true,
             Self::Leave { .. }
             | Self::AnnounceRestart { .. }
             | Self::FinishRestart { .. }
@@ -580,7 +585,8 @@ Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::Adop
             | Self::ForgetHost { .. }
             | Self::ConfirmRunsEnded { .. }
             | Self::MarkCutOff { .. }
-            | Self::AdoptStateMachine { .. } | Self::ReleaseFeature { .. } => false,
+            | Self::AdoptStateMachine { .. }
+            | Self::ReleaseFeature { .. } => false,
         }
     }
 }

@@ -310,7 +310,8 @@ impl LogEvent {
                 | Event::RestartOverdue { .. }
                 | Event::Restarted { .. }
                 | Event::Left { .. }
-| Event::MemberUpdated { .. } | Event::RegionChanged { .. }
+                | Event::MemberUpdated { .. }
+                | Event::RegionChanged { .. }
                 | Event::AbsentHostEvicted { .. },
                 rest,
             ) => Some(codec::decode::<EventDetail, EVENT_LIMIT>(rest)?),

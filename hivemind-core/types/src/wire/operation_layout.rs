@@ -140,9 +140,19 @@ pub(crate) enum OperationLayout {
     SetClockBack {
         to: Timestamp,
     },
-CreateStateMachine { name: RegionName, voters: u8 },
-DeclareStateMachines { node: NodeId, names: BTreeSet<RegionName> },
-AdoptStateMachine { node: NodeId, name: RegionName, voters: BTreeSet<NodeId> },
+    CreateStateMachine {
+        name: RegionName,
+        voters: u8,
+    },
+    DeclareStateMachines {
+        node: NodeId,
+        names: BTreeSet<RegionName>,
+    },
+    AdoptStateMachine {
+        node: NodeId,
+        name: RegionName,
+        voters: BTreeSet<NodeId>,
+    },
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     #[serde(skip)]

@@ -20,31 +20,32 @@ const MAX_ANSWER_BYTES: usize = (1 << 20) + 16;
 /// The stream that a grant must cover. Its region is the name of the state machine.
 const GRANTED_STREAM: &str = "state";
 
-/// The id is part of stored data. Lower ones are for groups with a fixed id, and higher ones for regions.
+/// The machine passes the requests for this id to the group that the state machine has now.
 pub(super) fn group_of(name: &str) -> GroupId {
-    GroupId(0x8000 | (crc32fast::hash(name.as_bytes()) & 0x7fff))
+    GroupId::of_state_machine(name)
 }
 
 /// A state machine for a node that has not started yet.
 pub(crate) struct Installation {
     name: &'static str,
-    group: InstalledGroup,
+    /// `None` if the name is invalid.
+    group: Option<InstalledGroup>,
 }
 
 impl Installation {
     pub(crate) fn new<M: StateMachine>(initial: M) -> Self {
-        Installation { name: M::NAME, group: InstalledGroup::new(group_of(M::NAME), Replica(initial)).named(M::NAME) }
+        let region = RegionName::new(M::NAME).ok().filter(|name| !name.is_global());
+        Installation { name: M::NAME, group: region.map(|region| InstalledGroup::state_machine(region, Replica(initial))) }
     }
 
     /// The groups, or the name that cannot be used.
     pub(crate) fn into_groups(all: Vec<Installation>) -> Result<Vec<InstalledGroup>, &'static str> {
-        for (place, Installation { name, .. }) in all.iter().enumerate() {
-            let is_valid = RegionName::new(name).is_ok_and(|name| !name.is_global());
-            if !is_valid || all[..place].iter().any(|earlier| group_of(earlier.name) == group_of(name)) {
+        for (place, Installation { name, group }) in all.iter().enumerate() {
+            if group.is_none() || all[..place].iter().any(|earlier| group_of(earlier.name) == group_of(name)) {
                 return Err(name);
             }
         }
-        Ok(all.into_iter().map(|installation| installation.group).collect())
+        Ok(all.into_iter().filter_map(|installation| installation.group).collect())
     }
 }
 
