@@ -1,4 +1,5 @@
 //! Tests of the public API: whole machines in a simulated network, and the wire format.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod arbitrary_messages;
 mod backup;
@@ -12,6 +13,7 @@ mod clocks;
 mod commit_notices;
 mod comparison;
 mod completeness;
+mod content;
 mod damaged_copies;
 mod damaged_frames;
 mod differing_copies;

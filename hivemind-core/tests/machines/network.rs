@@ -29,6 +29,7 @@ use hivemind_core::wire::site::{Location, SiteName};
 
 pub(crate) use hivemind_types::testing::fixture::{FakeKeys, kind, role as spec};
 
+use super::content::{Content, KeySet};
 use super::memory_disk::Disk;
 use super::script_output;
 
@@ -187,6 +188,10 @@ pub(crate) struct Network {
     pub(crate) latency: Duration,
     /// Whether the nodes install the region `global`.
     pub(crate) has_region: bool,
+    /// What the hosts of the region `eu` expect in it.
+    pub(crate) content: Content,
+    /// Those of them that install no state machine.
+    pub(crate) daemons: BTreeSet<String>,
     /// Whether regions keep their records in files. Jobs take no time.
     pub(crate) uses_files: bool,
     /// One line for each effect and frame, if a test wants them.
@@ -214,6 +219,8 @@ impl Network {
             settings: Settings::default(),
             latency: LATENCY,
             has_region: false,
+            content: Content::Records,
+            daemons: BTreeSet::new(),
             uses_files: false,
             lines: None,
             sent_frames: None,
@@ -426,10 +433,15 @@ impl Network {
         self.drop_nat_mappings(name);
         let (now, mut settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
         let uses_files = self.uses_files;
+        let runs_program = self.content == Content::StateMachine && !self.daemons.contains(name);
         let node = self.node_mut(name);
         node.starts += 1;
         if let Some(site) = &node.site {
             settings.set_location(Some(&Location::new(site.clone(), node.nat_mappings.is_some())));
+        }
+        let mut groups = if has_region { vec![Region::global()] } else { Vec::new() };
+        if runs_program && matches!(node.node_kind, NodeKind::RegionHost | NodeKind::RegionVoter) {
+            groups.push(KeySet::installed());
         }
         let roles = match node.node_kind {
             NodeKind::Voter => vec![],
@@ -445,7 +457,7 @@ impl Network {
             name: NodeName::new(own_name).expect("the names in tests are valid"),
             addresses: if node.nat_mappings.is_some() && node.site.is_none() { Vec::new() } else { vec![node.address] },
             roles,
-            groups: if has_region { vec![Region::global()] } else { Vec::new() },
+            groups,
             voter_eligible: matches!(node.node_kind, NodeKind::Voter | NodeKind::VotingHost | NodeKind::RegionVoter),
             seeds: node.seeds.clone(),
             awaits_seeds: node.awaits_seeds,

@@ -13,6 +13,7 @@ use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::region::RegionName;
 
 use crate::backup::{backup, restore, restore_decoded};
+use crate::content::{Content, KeySet, for_each_content};
 use crate::log_failures::{fail_logs, repair_logs};
 use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
 use crate::recovery::{follow, recover};
@@ -30,7 +31,7 @@ fn set_aside(net: &Network, name: &str) -> Vec<CopyInfo> {
 }
 
 /// The running hosts that have set a copy of `eu` aside.
-fn hosts_with_set_aside(net: &Network) -> Vec<String> {
+pub(crate) fn hosts_with_set_aside(net: &Network) -> Vec<String> {
     all_copies(net).iter().map(|host| host.host.to_string()).filter(|name| !set_aside(net, name).is_empty()).collect()
 }
 
@@ -42,16 +43,20 @@ pub(crate) fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<
     }
 }
 
-fn recover_region(net: &mut Network, at: &str, copy: Option<&str>) {
+pub(crate) fn recover_region(net: &mut Network, at: &str, copy: Option<&str>) {
     let command = plan(net, at, &eu(), copy).expect("the region can be recovered here");
     commit(net, at, command);
 }
 
 fn revision(net: &Network, at: &str) -> u64 {
-    net.machine(at).group_data::<Region>(region(net, at).expect("it exists").0).expect("a voter").revision().0
+    let (group, _) = region(net, at).expect("it exists");
+    match net.content {
+        Content::Records => net.machine(at).group_data::<Region>(group).expect("a voter").revision().0,
+        Content::StateMachine => net.machine(at).group_data::<KeySet>(group).expect("a voter").revision,
+    }
 }
 
-fn lose(net: &mut Network, names: &[&str]) {
+pub(crate) fn lose(net: &mut Network, names: &[&str]) {
     kill(net, names);
     names.iter().for_each(|name| net.lose_disk(name));
 }
@@ -60,12 +65,23 @@ fn names_a_copy(net: &Network, name: &str) -> bool {
     net.machine(name).status().problems.iter().any(|problem| problem.finding.message.contains("`hivemind region copies`"))
 }
 
-#[test]
-fn a_region_that_is_newer_than_the_backup_continues() {
+for_each_content!(
+    a_region_that_is_newer_than_the_backup_continues,
+    a_region_continues_with_voters_that_the_backup_does_not_know,
+    a_recovered_region_continues_if_the_cluster_forgets_its_recovery,
+    the_former_copies_continue_a_region_whose_recovered_voter_is_lost,
+    a_replaced_voter_deletes_its_copy_only_if_the_region_runs,
+    a_region_continues_with_the_newest_copy_unless_the_operator_selects_another,
+    a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered,
+    deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later,
+    a_restore_goes_back_to_the_records_of_a_running_region_on_request,
+);
+
+fn a_region_that_is_newer_than_the_backup_continues(content: Content) {
     for restarts in [false, true] {
-        let mut net = cluster_of(Network::new(), &HOSTS[..3]);
+        let mut net = cluster_of(content.network(), &HOSTS[..3]);
         let backup = backup(&net, "v1");
-        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+        commit(&mut net, "v1", content.creation(3));
         assert!(put(&mut net, "v1", "a"));
         let (group, before) = (region(&net, "v1").unwrap().0, revision(&net, "r1"));
         kill(&mut net, &VOTERS);
@@ -88,10 +104,9 @@ fn a_region_that_is_newer_than_the_backup_continues() {
     }
 }
 
-#[test]
-fn a_region_continues_with_voters_that_the_backup_does_not_know() {
+fn a_region_continues_with_voters_that_the_backup_does_not_know(content: Content) {
     for restarts in [false, true] {
-        let mut net = cluster(&HOSTS);
+        let mut net = content.cluster(&HOSTS);
         assert!(put(&mut net, "v1", "old"));
         let backup = backup(&net, "v1");
         for name in &HOSTS[..2] {
@@ -110,9 +125,8 @@ fn a_region_continues_with_voters_that_the_backup_does_not_know() {
     }
 }
 
-#[test]
-fn a_recovered_region_continues_if_the_cluster_forgets_its_recovery() {
-    let mut net = cluster(&HOSTS[..3]);
+fn a_recovered_region_continues_if_the_cluster_forgets_its_recovery(content: Content) {
+    let mut net = content.cluster(&HOSTS[..3]);
     assert!(put(&mut net, "v1", "old"));
     kill(&mut net, &["r2", "r3", "v3"]);
     net.run(seconds(20));
@@ -128,9 +142,8 @@ fn a_recovered_region_continues_if_the_cluster_forgets_its_recovery() {
     assert_eq!(keys(&mut net, "v3").unwrap(), ["new", "old"]);
 }
 
-#[test]
-fn the_former_copies_continue_a_region_whose_recovered_voter_is_lost() {
-    let mut net = cluster(&HOSTS[..3]);
+fn the_former_copies_continue_a_region_whose_recovered_voter_is_lost(content: Content) {
+    let mut net = content.cluster(&HOSTS[..3]);
     assert!(put(&mut net, "v1", "old"));
     kill(&mut net, &["r2", "r3"]);
     net.run(seconds(20));
@@ -162,10 +175,9 @@ fn the_former_copies_continue_a_region_whose_recovered_voter_is_lost() {
     assert!(hosts_with_set_aside(&net).is_empty() && !names_a_copy(&net, "r3"));
 }
 
-#[test]
-fn a_replaced_voter_deletes_its_copy_only_if_the_region_runs() {
+fn a_replaced_voter_deletes_its_copy_only_if_the_region_runs(content: Content) {
     for is_lost in [false, true] {
-        let mut net = cluster(&HOSTS[..4]);
+        let mut net = content.cluster(&HOSTS[..4]);
         assert!(put(&mut net, "v1", "a"));
         net.kill("r1");
         net.run(seconds(60));
@@ -187,9 +199,8 @@ fn a_replaced_voter_deletes_its_copy_only_if_the_region_runs() {
     }
 }
 
-#[test]
-fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another() {
-    let mut net = cluster(&HOSTS[..4]);
+fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another(content: Content) {
+    let mut net = content.cluster(&HOSTS[..4]);
     assert!(put(&mut net, "v1", "old"));
     net.kill("r1");
     net.run(seconds(60));
@@ -209,17 +220,15 @@ fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another()
     assert_eq!(hosts_with_set_aside(&net), ["r4"]);
 }
 
-#[test]
-fn a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered() {
-    let mut net = cluster(&HOSTS[..4]);
+fn a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered(content: Content) {
+    let mut net = content.cluster(&HOSTS[..4]);
     let input = MachineInput::PlanRegionRecovery { name: eu(), selected: Some("1-2-3".into()), others: Vec::new() };
     let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("r4", input) else { panic!("r4 does not run") };
     assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { own: None, .. })), "{refused:?}");
 }
 
-#[test]
-fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later() {
-    let mut net = cluster(&HOSTS[..4]);
+fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later(content: Content) {
+    let mut net = content.cluster(&HOSTS[..4]);
     assert!(put(&mut net, "v1", "secret"));
     kill(&mut net, &["r2", "r3"]);
     net.run(seconds(20));
@@ -245,10 +254,9 @@ fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later() {
     }
 }
 
-#[test]
-fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
-    let mut net = cluster_of(Network::new(), &HOSTS[..3]);
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+fn a_restore_goes_back_to_the_records_of_a_running_region_on_request(content: Content) {
+    let mut net = cluster_of(content.network(), &HOSTS[..3]);
+    commit(&mut net, "v1", content.creation(3));
     assert!(put(&mut net, "v1", "old"));
     let (mut saved, group) = (backup(&net, "v1"), region(&net, "v1").unwrap().0);
     saved.add_region(group, net.machine("r1").region_backup(group).encode().snapshots[&group].clone()).unwrap();

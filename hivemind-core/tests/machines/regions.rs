@@ -19,6 +19,7 @@ use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
 
 use crate::backup::{backup, restore};
+use crate::content::{Content, KeySet, for_each_content};
 use crate::network::{Network, NodeKind, keys_of, seconds};
 use crate::recovery::recover;
 use hivemind_core::keys::Keys as _;
@@ -31,10 +32,7 @@ pub(crate) fn eu() -> RegionName {
 
 /// Three voters of the control plane, and `hosts` that take part in the region `eu`, which has three voters.
 pub(crate) fn cluster(hosts: &[&str]) -> Network {
-    let mut net = cluster_of(Network::new(), hosts);
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
-    net.run(seconds(5));
-    net
+    Content::Records.cluster(hosts)
 }
 
 /// Like [`cluster`], before the region is created.
@@ -87,6 +85,9 @@ pub(crate) fn put(net: &mut Network, at: &str, key: &str) -> bool {
 }
 
 pub(crate) fn put_into(net: &mut Network, at: &str, group: GroupId, key: &str) -> bool {
+    if group.is_state_machine() {
+        return KeySet::put(net, at, group, key);
+    }
     put_within(net, (at, group), key, Bytes::from_static(b"1"), seconds(7))
 }
 
@@ -123,7 +124,15 @@ fn all_keys() -> RegionQuery {
 
 /// All keys, as the node `at` reads them. `None` without an answer.
 pub(crate) fn keys(net: &mut Network, at: &str) -> Option<Vec<String>> {
-    match ask(net, at, &all_keys(), true)? {
+    read_keys(net, at, true)
+}
+
+fn read_keys(net: &mut Network, at: &str, is_linearizable: bool) -> Option<Vec<String>> {
+    let (group, _) = region(net, at)?;
+    if group.is_state_machine() {
+        return KeySet::keys(net, at, group, is_linearizable);
+    }
+    match ask(net, at, &all_keys(), is_linearizable)? {
         RegionAnswer::Records { records, .. } => Some(records.iter().map(|record| record.subject.to_string()).collect()),
         other => panic!("{other:?}"),
     }
@@ -133,9 +142,21 @@ pub(crate) fn kill(net: &mut Network, names: &[&str]) {
     names.iter().for_each(|name| net.kill(name));
 }
 
-#[test]
-fn a_region_waits_for_enough_hosts_and_then_serves_all_nodes() {
-    let mut net = cluster(&HOSTS[..2]);
+for_each_content!(
+    a_region_waits_for_enough_hosts_and_then_serves_all_nodes,
+    a_voter_that_leaves_is_replaced_first_and_its_successor_has_all_records,
+    a_host_that_is_replaced_deletes_its_copy_and_can_take_part_again,
+    a_region_that_lost_its_majority_continues_when_the_voters_return,
+    an_operator_continues_a_region_with_the_copy_of_one_voter,
+    the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one,
+    a_region_can_be_recovered_before_the_failure_of_its_voters_is_known,
+    a_region_survives_that_the_control_plane_is_recovered,
+    the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore,
+    a_backup_continues_a_region_only_if_its_voters_are_lost_too,
+);
+
+fn a_region_waits_for_enough_hosts_and_then_serves_all_nodes(content: Content) {
+    let mut net = content.cluster(&HOSTS[..2]);
     assert!(voters(&net, "v1").is_empty());
     net.start("r3", NodeKind::RegionHost, &["v1"]);
     net.run(seconds(5));
@@ -146,15 +167,11 @@ fn a_region_waits_for_enough_hosts_and_then_serves_all_nodes() {
         assert!(put(&mut net, name, &format!("k{number}")), "{name}");
         assert_eq!(keys(&mut net, name).unwrap().len(), number + 1, "{name}");
     }
-    assert_eq!(
-        propose(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 }),
-        Outcome::Refused(Refusal::RegionExists { name: eu() })
-    );
+    assert_eq!(propose(&mut net, "v1", content.creation(3)), Outcome::Refused(Refusal::RegionExists { name: eu() }));
 }
 
-#[test]
-fn a_voter_that_leaves_is_replaced_first_and_its_successor_has_all_records() {
-    let mut net = cluster(&HOSTS[..4]);
+fn a_voter_that_leaves_is_replaced_first_and_its_successor_has_all_records(content: Content) {
+    let mut net = content.cluster(&HOSTS[..4]);
     assert!(put(&mut net, "v1", "a"));
     let leaving = net.node("r1");
     commit(&mut net, "v1", ControlOperation::Leave { node: leaving, reason: LeaveReason::Requested });
@@ -208,9 +225,8 @@ fn a_voter_that_is_behind_catches_up_although_the_others_keep_large_snapshots_an
     assert!(voters.iter().all(|name| status(&net, name).applied == status(&net, leader).applied), "the disks have everything");
 }
 
-#[test]
-fn a_host_that_is_replaced_deletes_its_copy_and_can_take_part_again() {
-    let mut net = cluster(&HOSTS[..4]);
+fn a_host_that_is_replaced_deletes_its_copy_and_can_take_part_again(content: Content) {
+    let mut net = content.cluster(&HOSTS[..4]);
     let group = region(&net, "v1").unwrap().0;
     assert!(put(&mut net, "v1", "a"));
     let has_copy = |net: &Network, name: &str| net.machine(name).groups().any(|status| status.group == group && status.applied.is_some());
@@ -227,9 +243,8 @@ fn a_host_that_is_replaced_deletes_its_copy_and_can_take_part_again() {
     assert_eq!(keys(&mut net, "r1"), Some(vec!["a".to_owned()]));
 }
 
-#[test]
-fn a_region_that_lost_its_majority_continues_when_the_voters_return() {
-    let mut net = cluster(&HOSTS[..5]);
+fn a_region_that_lost_its_majority_continues_when_the_voters_return(content: Content) {
+    let mut net = content.cluster(&HOSTS[..5]);
     assert!(put(&mut net, "v1", "a"));
     let before = ["r1", "r2", "r3"].map(|name| net.node(name));
     kill(&mut net, &["r1", "r2", "r3"]);
@@ -237,11 +252,12 @@ fn a_region_that_lost_its_majority_continues_when_the_voters_return() {
     assert!(!put(&mut net, "v1", "b"));
     let state = &net.machine("v1").view().unwrap().cluster_state;
     assert!(before.iter().all(|name| state.is_member(*name)), "only they have the data");
+    let title = format!("the {} eu", region(&net, "v1").unwrap().0.kind());
     let problems: Vec<String> = ["v1", "v2", "v3"]
         .iter()
         .flat_map(|voter| net.machine(voter).status().problems)
         .map(|problem| problem.finding.message)
-        .filter(|message| message.contains("the region eu"))
+        .filter(|message| message.contains(&title))
         .collect();
     assert!(matches!(&problems[..], [problem] if problem.contains("hivemind region recover eu")), "{problems:?}");
     HOSTS[..3].iter().for_each(|name| net.restart(name));
@@ -250,9 +266,8 @@ fn a_region_that_lost_its_majority_continues_when_the_voters_return() {
     assert!(put(&mut net, "v1", "c"));
 }
 
-#[test]
-fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
-    let mut net = cluster(&HOSTS[..5]);
+fn an_operator_continues_a_region_with_the_copy_of_one_voter(content: Content) {
+    let mut net = content.cluster(&HOSTS[..5]);
     assert!(put(&mut net, "v1", "a"));
     for name in &HOSTS[1..3] {
         net.kill(name);
@@ -263,8 +278,7 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
     net.run(seconds(20));
     assert_eq!(keys(&mut net, "r1"), None);
     for _ in 0..2 {
-        let RegionAnswer::Records { records, .. } = ask(&mut net, "r1", &all_keys(), false).unwrap() else { panic!("no records") };
-        assert_eq!(records.len(), 1, "the last voter answers with its copy");
+        assert_eq!(read_keys(&mut net, "r1", false).unwrap(), ["a"], "the last voter answers with its copy");
     }
     let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
     commit(&mut net, "r1", ControlOperation::RecoverRegion { node, group });
@@ -280,9 +294,8 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
     assert_eq!(keys(&mut net, "r4").unwrap(), ["a", "b", "c"]);
 }
 
-#[test]
-fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one() {
-    let mut net = cluster(&HOSTS[..3]);
+fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one(content: Content) {
+    let mut net = content.cluster(&HOSTS[..3]);
     assert!(put(&mut net, "v1", "a"));
     let [node, lost @ ..] = ["r1", "r2", "r3"].map(|name| net.node(name));
     kill(&mut net, &["r2", "r3"]);
@@ -299,9 +312,8 @@ fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one() {
     assert_eq!(keys(&mut net, "v2"), Some(vec!["a".to_owned()]));
 }
 
-#[test]
-fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known() {
-    let mut net = cluster(&HOSTS[..3]);
+fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known(content: Content) {
+    let mut net = content.cluster(&HOSTS[..3]);
     kill(&mut net, &HOSTS[1..3]);
     let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
     commit(&mut net, "r1", ControlOperation::RecoverRegion { node, group });
@@ -323,9 +335,8 @@ fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
     assert!(matches!(&answer, Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.len() == 1), "{answer:?}");
 }
 
-#[test]
-fn a_region_survives_that_the_control_plane_is_recovered() {
-    let mut net = cluster(&HOSTS[..4]);
+fn a_region_survives_that_the_control_plane_is_recovered(content: Content) {
+    let mut net = content.cluster(&HOSTS[..4]);
     assert!(put(&mut net, "v1", "a"));
     kill(&mut net, &["v2", "v3"]);
     net.run(seconds(20));
@@ -339,14 +350,13 @@ fn a_region_survives_that_the_control_plane_is_recovered() {
     net.run(seconds(60));
     assert!(voters(&net, "v1").len() == 3 && !voters(&net, "v1").contains(&replaced));
     commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
-    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+    commit(&mut net, "v1", content.creation(3));
     net.run(seconds(5));
     assert_eq!(keys(&mut net, "v1"), Some(Vec::new()));
 }
 
-#[test]
-fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
-    let mut net = cluster(&HOSTS[..3]);
+fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore(content: Content) {
+    let mut net = content.cluster(&HOSTS[..3]);
     let (backup, lost) = (backup(&net, "v1"), ["r2", "r3"].map(|name| net.node(name)));
     kill(&mut net, &["v1", "v2", "v3", "r2", "r3"]);
     restore(&mut net, "v4", backup, 1, Some("recovery"));
@@ -357,17 +367,19 @@ fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
     assert!(matches!(propose(&mut net, "v4", evict(last)), Outcome::Refused(Refusal::Invalid { .. })));
 }
 
-#[test]
-fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
+fn a_backup_continues_a_region_only_if_its_voters_are_lost_too(content: Content) {
     for are_lost in [false, true] {
-        let mut net = Network::new();
+        let mut net = content.network();
         net.settings.control.recovery_key = Some(keys_of("recovery").public());
-        net.bootstrap("v1", NodeKind::RegionVoter);
+        // A program would create its state machine with the cluster.
+        net.bootstrap("v1", NodeKind::Voter);
         net.run(seconds(1));
+        net.restart_as("v1", NodeKind::RegionVoter);
+        net.run(seconds(2));
         let others = ["r1", "r2", "r3"];
         others.iter().for_each(|name| net.start(name, NodeKind::RegionHost, &["v1"]));
         net.run(seconds(5));
-        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
+        commit(&mut net, "v1", content.creation(3));
         net.run(seconds(5));
         assert!(voters(&net, "v1").contains("v1"));
         assert!(put(&mut net, "v1", "old"));
