@@ -64,6 +64,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("storage/src/cache.rs", Asks),
     ("storage/src/damaged_files.rs", Moves),
     ("storage/src/data_folder.rs", Small),
+    ("storage/src/early_snapshot.rs", AskedBy("log_budget.rs")),
     ("storage/src/identity_file.rs", Small),
     ("storage/src/legacy/data_folder.rs", Moves),
     ("storage/src/legacy/lite.rs", Moves),

@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::storage::{RecoveredRaftLog, Write};
+use hivemind_core::storage::{RaftSnapshot, RecoveredRaftLog, Write};
 
 use super::data_folder::{DataFolder, has_room};
 use super::disk_budget::DiskBudget;
+use super::early_snapshot::{EarlySnapshot, PIECE_BYTES};
 use super::error::{OpenError, WriteError};
 use super::log_budget::LogBudget;
 use super::raft_folders::RaftFolders;
 use super::raft_store::RaftStore;
 use super::record_files::lock;
-use super::snapshot_files::LogOwner;
+use super::snapshot_files::{LogOwner, SnapshotFiles};
 
 /// The result of a successful [`Storage::write`](super::Storage::write).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -90,6 +91,36 @@ impl Logs {
         }
         self.change(|store| store.write(owner, *group, write));
         Ok(())
+    }
+}
+
+/// Writes the files of large snapshots beside the logs. It does not keep the logs open.
+pub struct SnapshotWriter(Weak<Mutex<Logs>>);
+
+impl SnapshotWriter {
+    /// A writer for the groups of these logs.
+    pub fn new(logs: &GroupLogs) -> Self {
+        SnapshotWriter(Arc::downgrade(&logs.logs))
+    }
+
+    /// Makes the later write of this snapshot quick. If it fails, that write does the work, and reports the error.
+    pub fn write_ahead(&self, group: GroupId, snapshot: &RaftSnapshot) {
+        if let Some((files, owner)) = self.place_for(group, snapshot.bytes.len())
+            && let Ok(early) = EarlySnapshot::write(&files, owner, snapshot)
+            && let Some(logs) = self.0.upgrade()
+        {
+            lock(&logs).store.keep_early(group, snapshot.index, early);
+        }
+    }
+
+    fn place_for(&self, group: GroupId, bytes: usize) -> Option<(SnapshotFiles, LogOwner)> {
+        if bytes < PIECE_BYTES {
+            return None;
+        }
+        let logs = self.0.upgrade()?;
+        let logs = lock(&logs);
+        let owner = logs.owner?;
+        logs.budget.allows_early_snapshot(bytes).then(|| (logs.store.snapshots(group), owner))
     }
 }
 

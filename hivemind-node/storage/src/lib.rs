@@ -9,6 +9,7 @@ pub mod checksummed_file;
 mod damaged_files;
 mod data_folder;
 mod disk_budget;
+mod early_snapshot;
 mod error;
 mod fail_stop_file_system;
 mod file_lock;
@@ -78,6 +79,7 @@ use snapshot_files::LogOwner;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
+    pub use crate::group_logs::SnapshotWriter;
     pub use crate::log_check::LogCheck;
     pub use crate::start_reserve::keep_start_reserve;
     pub use crate::stopped_folder::{StoppedFolder, StoppedFolderError};

@@ -49,6 +49,11 @@ impl LogBudget {
         Ok(())
     }
 
+    /// Whether a snapshot may be written early. [`LogBudget::check`] counts it again when it is stored, and must not fail for that.
+    pub(super) fn allows_early_snapshot(&self, bytes: usize) -> bool {
+        self.budget.check(DiskUse::RegionLogs, 2 * bytes as u64).is_ok()
+    }
+
     /// Whether to open the logs now, which reads all of them. Now and then that is worth it without room: only a running copy learns that
     /// its records were deleted, and frees their files.
     pub(super) fn allows_opening(&mut self) -> bool {

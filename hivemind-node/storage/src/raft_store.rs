@@ -10,6 +10,7 @@ use hivemind_core::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 use raft_engine::env::DefaultFileSystem;
 
 use super::damaged_files::set_aside;
+use super::early_snapshot::EarlySnapshot;
 use super::error::{LogError, OpenError, WriteError};
 use super::log_check::LogCheck;
 use super::log_rebuild::open_or_rebuild;
@@ -27,6 +28,8 @@ pub(super) struct RaftStore {
     /// `None` if this node is neither a voter nor a learner of a group in this store.
     log: Option<RaftLog>,
     pub(super) check: LogCheck,
+    /// The file of the next snapshot of each group, if that is written already.
+    early: BTreeMap<GroupId, EarlySnapshot>,
 }
 
 impl RaftStore {
@@ -91,7 +94,7 @@ impl RaftStore {
 
     /// Returns a store that ignores what the folders contain.
     pub(super) fn without_log(folders: RaftFolders) -> Self {
-        RaftStore { check: LogCheck::new(folders.clone()), folders, log: None }
+        RaftStore { check: LogCheck::new(folders.clone()), folders, log: None, early: BTreeMap::new() }
     }
 
     /// Closes the log, and continues with that of another store of the same folders.
@@ -102,6 +105,14 @@ impl RaftStore {
     fn set_log(&mut self, log: Option<RaftLog>) {
         self.check.follow(log.as_ref().map(RaftLog::receipt));
         self.log = log;
+        self.early.clear();
+    }
+
+    /// Keeps a file for the next snapshot of a group, unless the group has ended or got a later snapshot meanwhile.
+    pub(super) fn keep_early(&mut self, group: GroupId, index: u64, early: EarlySnapshot) {
+        if self.log.as_ref().and_then(|log| log.snapshot_id(group)).is_some_and(|newest| newest.index < index) {
+            self.early.insert(group, early);
+        }
     }
 
     /// Applies or stages a write. [`RaftStore::commit`] makes it durable.
@@ -111,6 +122,7 @@ impl RaftStore {
             RaftWrite::Snapshot(snapshot) => self.write_snapshot(owner, group, snapshot),
             RaftWrite::Compact { below } => self.compact(owner, group, *below),
             RaftWrite::Clear { hard_state } => {
+                self.early.remove(&group);
                 self.log(owner)?.clear(group, hard_state.as_ref())?;
                 self.snapshots(group).prune(0)
             }
@@ -119,6 +131,7 @@ impl RaftStore {
 
     /// Removes the logs and snapshots of some groups.
     pub(super) fn clear_all(&mut self, is_removed: impl Fn(GroupId) -> bool) -> Result<(), WriteError> {
+        self.early.retain(|group, _| !is_removed(*group));
         let Some(log) = &mut self.log else { return Ok(()) };
         let groups: Vec<GroupId> = log.groups().filter(|group| is_removed(*group)).collect();
         groups.iter().try_for_each(|group| log.clear(*group, None))?;
@@ -157,7 +170,9 @@ impl RaftStore {
         }
         log.commit()?;
         let snapshots = self.snapshots(group);
-        snapshots.write(owner, snapshot)?;
+        if !self.early.remove(&group).is_some_and(|early| early.adopt(owner, snapshot)) {
+            snapshots.write(owner, snapshot)?;
+        }
         let log = self.log(owner)?;
         log.set_snapshot(group, snapshot_id)?;
         log.commit()?;
@@ -181,7 +196,7 @@ impl RaftStore {
         self.snapshots(group).prune(1)
     }
 
-    fn snapshots(&self, group: GroupId) -> SnapshotFiles {
+    pub(super) fn snapshots(&self, group: GroupId) -> SnapshotFiles {
         SnapshotFiles::new(self.folders.snapshots(group))
     }
 

@@ -95,13 +95,12 @@ impl SnapshotFiles {
     pub(super) fn write(&self, owner: LogOwner, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
         let id = SnapshotId { index: snapshot.index, term: snapshot.term };
         let path = self.path(id);
-        let header = codec::encode(&SnapshotHeader { owner, id });
-        let head = checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]);
-        let parity = Parity::of(&[&head[..], &header[..]].concat(), &snapshot.bytes);
+        let beginning = beginning(owner, snapshot);
+        let parity = Parity::of(&beginning, &snapshot.bytes);
         // The parity goes first, so that it never restores a former snapshot with the same name.
         self.create_folder()
             .and_then(|()| atomic_file::replace(&parity_path(&path), &parity.encode()))
-            .and_then(|()| atomic_file::replace_with_parts(&path, &[&head, &header, &snapshot.bytes]))
+            .and_then(|()| atomic_file::replace_with_parts(&path, &[&beginning, &snapshot.bytes]))
             .map_err(|error| WriteError::io(&path, error))
     }
 
@@ -139,6 +138,12 @@ impl SnapshotFiles {
         removed.iter().try_for_each(fs::remove_file).map_err(failed)?;
         atomic_file::sync_folder(&self.dir).map_err(failed)
     }
+}
+
+/// What precedes the bytes of a snapshot in its file.
+pub(super) fn beginning(owner: LogOwner, snapshot: &RaftSnapshot) -> Vec<u8> {
+    let header = codec::encode(&SnapshotHeader { owner, id: SnapshotId { index: snapshot.index, term: snapshot.term } });
+    [checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]), header].concat()
 }
 
 /// Reads the snapshot from a file, if necessary with its parity. Returns `None` if it belongs to another member or cluster.

@@ -4,6 +4,7 @@
 mod alarm;
 mod clock;
 mod disk_writer;
+mod job_threads;
 mod log_checker;
 mod log_reopener;
 mod outputs;
@@ -106,7 +107,7 @@ impl Driver {
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
         let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
         machine.use_record_files(storage.files_for_machine());
-        let workers = Arc::new(WorkerThreads::default());
+        let workers = Arc::new(WorkerThreads::new(storage.group_logs().as_ref()));
         machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);

@@ -8,8 +8,13 @@ use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::{Task, Workers};
+use hivemind_core::storage::RaftSnapshot;
+use hivemind_storage::GroupLogs;
+use hivemind_storage::internal::SnapshotWriter;
 use tokio::sync::Notify;
 use tokio::time::Instant;
+
+use super::job_threads::JobThreads;
 
 /// A replica that runs has a task for each tick. A thread without one for this time may end.
 const IDLE_TIME: Duration = Duration::from_secs(60);
@@ -17,6 +22,9 @@ const IDLE_TIME: Duration = Duration::from_secs(60);
 #[derive(Default)]
 pub(super) struct WorkerThreads {
     threads: Mutex<BTreeMap<GroupId, WorkerThread>>,
+    job_threads: Mutex<JobThreads>,
+    /// `None` on a node without a disk.
+    snapshot_writer: Option<SnapshotWriter>,
     any_finished: Arc<Notify>,
 }
 
@@ -59,6 +67,10 @@ impl Outlet {
 }
 
 impl WorkerThreads {
+    pub(super) fn new(logs: Option<&GroupLogs>) -> Self {
+        WorkerThreads { snapshot_writer: logs.map(SnapshotWriter::new), ..WorkerThreads::default() }
+    }
+
     fn threads(&self) -> MutexGuard<'_, BTreeMap<GroupId, WorkerThread>> {
         self.threads.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -79,7 +91,7 @@ impl WorkerThreads {
         self.threads().values_mut().for_each(WorkerThread::dispatch);
     }
 
-    /// Waits until a task has run since the last call. Cancel safe.
+    /// Waits until a task or a job has run since the last call. Cancel safe.
     pub(super) async fn finished(&self) {
         self.any_finished.notified().await;
     }
@@ -108,5 +120,24 @@ impl Workers for WorkerThreads {
         let task = thread.results.recv().expect("the outlet has a sender");
         thread.idle_since = Some(Instant::now());
         task
+    }
+
+    fn start_job(&self, _group: GroupId, job: Box<dyn FnOnce() + Send>) {
+        let any_finished = Arc::clone(&self.any_finished);
+        let job = Box::new(move || {
+            job();
+            any_finished.notify_one();
+        });
+        let started = self.job_threads.lock().unwrap_or_else(PoisonError::into_inner).start(job);
+        // Like a task without a thread.
+        if let Err(unsent) = started {
+            (unsent.0)();
+        }
+    }
+
+    fn write_ahead(&self, group: GroupId, snapshot: &RaftSnapshot) {
+        if let Some(writer) = &self.snapshot_writer {
+            writer.write_ahead(group, snapshot);
+        }
     }
 }
