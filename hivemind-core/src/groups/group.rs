@@ -332,7 +332,7 @@ impl Group {
         {
             return vec![format!(
                 "this host has no contact with a leader of {name}. If its other voters say the same, nothing can be written there: start the \
-                 missing ones. Otherwise, check the network between them and this host"
+                 missing ones, and repair those on which it has stopped. Otherwise, check the network between them and this host"
             )];
         }
         if self.is_leader() { self.replica.status.problems.to_vec() } else { Vec::new() }

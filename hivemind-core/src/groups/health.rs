@@ -2,9 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::ids::NodeId;
+use bytes::Bytes;
+use hivemind_records::internal::{Query, wire};
+
+use crate::ids::{GroupId, NodeId};
 use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
+use crate::regions::{DEFAULT_TABLE, StreamName};
+
+/// An encoded empty text. It is not JSON, so the programs of all versions answer it with an error.
+pub(super) const STATE_MACHINE_PROBE: &[u8] = &[0];
+
+/// A query that each working copy of a group answers, without reading its data.
+pub(crate) fn probe(group: GroupId) -> Bytes {
+    if group.is_state_machine() {
+        return Bytes::from_static(STATE_MACHINE_PROBE);
+    }
+    let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+    wire::encode_query(&Query::Exact { stream, revisions: Vec::new() }).into()
+}
 
 /// What a voter has answered about its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

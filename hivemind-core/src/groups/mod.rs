@@ -72,6 +72,7 @@ use self::failures::Failures;
 pub(crate) use self::frozen_copy::FrozenCopy;
 pub(crate) use self::frozen_copy::{files_of_copy, replay_of_copy, replay_of_log};
 use self::group::{FailureKind, Group};
+pub(crate) use self::health::probe;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
 pub use self::installed_group::InstalledGroup;
 use self::installed_lifecycle::InstalledLifecycle;

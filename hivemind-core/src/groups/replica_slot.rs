@@ -14,6 +14,7 @@ use super::admission::{Admission, Inquiry};
 use super::clock_guard::ClockGuard;
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
+use super::health::STATE_MACHINE_PROBE;
 use super::orderly_stop::OrderlyStop;
 use super::program::ProgramRunner;
 use super::repairs::{self, Repairs};
@@ -125,6 +126,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
             return self.give_up(Some(asker));
         };
+        // A probe must not wait behind the slow queries of a program.
+        if D::RUNS_PROGRAM && query.body == STATE_MACHINE_PROBE {
+            return self.add_answers([(asker, Some(Bytes::new()))]);
+        }
         if D::RUNS_PROGRAM {
             return self.program.ask(asker, query, &mut self.outputs, ctx.now.time);
         }

@@ -118,6 +118,8 @@ pub struct Verdict {
     pub differing: BTreeSet<NodeId>,
     /// The voters that gave no digest, or none that could be compared.
     pub unchecked: BTreeSet<NodeId>,
+    /// The voter whose copy an operator has chosen for this round, unless that choice was void.
+    pub trusted: Option<NodeId>,
     /// What differs, in words. Empty if nothing does, or if the group is not a region.
     #[serde(deserialize_with = "hivemind_types::internal::printable")]
     pub parts: String,

@@ -52,6 +52,12 @@ pub enum ClientError {
         /// The name that was requested.
         region: Arc<str>,
     },
+    /// The name is that of a program's state machine.
+    #[error("{region} is the state machine of a program, and has no keys or streams; `hivemind region list` shows the regions")]
+    NoRecords {
+        /// The name that was requested.
+        region: Arc<str>,
+    },
     /// Too few hosts take part in the region, so it has no voters yet.
     #[error("the region {region} waits for more hosts that take part in it: `hivemind region show {region}`")]
     NotReady {
@@ -183,7 +189,7 @@ impl ClientError {
             ClientError::StepFailed { .. } => ApiErrorKind::Changed,
             ClientError::LockHeld { .. } | ClientError::LockLost { .. } => ApiErrorKind::Conflict,
             // Waiting does not help, so this must not look like a missing quorum.
-            ClientError::OnOtherShip { .. } => ApiErrorKind::Conflict,
+            ClientError::OnOtherShip { .. } | ClientError::NoRecords { .. } => ApiErrorKind::Conflict,
             ClientError::Unreachable { .. } => ApiErrorKind::Unavailable,
             ClientError::Rejected(problem) if problem.is_about_lost_records() => ApiErrorKind::Unavailable,
             // A later version has sent the problem.

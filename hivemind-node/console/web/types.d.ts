@@ -93,11 +93,19 @@ interface Voters {
   progress?: CopyProgress[];
   placements?: Placement[];
   comparisons?: CopyComparison[];
+  state_machines?: StateMachine[];
+}
+interface StateMachine {
+  name: string;
+  version?: number;
+  newest_version?: number;
+  held_back_by: string[];
 }
 interface CopyComparison {
   region?: string;
   equal_at_ms?: number;
   last?: { differing: string[] };
+  rewritten?: string[];
 }
 interface Placement {
   region?: string;

@@ -25,7 +25,8 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The group "{{ $labels.group }}" has no quorum, and accepts no writes.'
-          description: 'Start its voters. `hivemind voters` shows which ones are missing.'
+          description: 'Start its voters. `hivemind voters` shows which ones are missing, and `hivemind problems` why a copy has stopped.'
+          content: '{{ with printf "hivemind_group_info{job=%q,group=%q}" $labels.job $labels.group | query }}{{ . | first | label "content" }}{{ end }}'
 
       - alert: HivemindServiceLost
         expr: min by (job, service) (hivemind_service_lost and on (job, instance) hivemind:informed_voter) == 1
@@ -98,6 +99,7 @@ groups:
         annotations:
           summary: 'The group "{{ $labels.group }}" loses its quorum if one more voter fails.'
           description: 'Do not restart its voters now. `hivemind voters` shows which ones are missing or behind.'
+          content: '{{ with printf "hivemind_group_info{job=%q,group=%q}" $labels.job $labels.group | query }}{{ . | first | label "content" }}{{ end }}'
 
       - alert: HivemindInstancesFailing
         expr: |

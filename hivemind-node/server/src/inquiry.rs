@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hivemind_api::model::VoterGroup;
+use hivemind_api::model::{StateMachineReport, VoterGroup};
 use hivemind_core::ids::NodeId;
 use hivemind_core::problem::MemberProblem;
 use tokio::sync::watch;
@@ -26,10 +26,17 @@ const MAX_AGE: Duration = Duration::from_mins(2);
 
 #[derive(Default)]
 pub(super) struct Inquiries {
-    pub(super) groups: Inquiry<Vec<VoterGroup>>,
+    pub(super) groups: Inquiry<GroupFigures>,
     /// The problems of the cluster, and whether these are all.
     pub(super) problems: Inquiry<(Vec<MemberProblem>, bool)>,
     pub(super) members: Mutex<BTreeMap<NodeId, Arc<Inquiry<MemberFigures>>>>,
+}
+
+/// What the voters of all groups have answered.
+#[derive(Default)]
+pub(super) struct GroupFigures {
+    pub(super) groups: Vec<VoterGroup>,
+    pub(super) state_machines: Vec<StateMachineReport>,
 }
 
 /// A question that is asked again and again.

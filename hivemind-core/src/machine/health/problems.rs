@@ -124,10 +124,13 @@ impl Machine {
             );
             add(ProblemKind::UnconfirmedRecovery, message);
         }
-        // Without a majority of the voters, no region has a leader either.
-        if !self.condition_monitor.condition().degraded {
-            let problems = self.groups.failures().problems(&self.copies.unlisted_groups(&self.host_view()), &self.settings, self.now.time);
-            problems.into_iter().for_each(|message| add(ProblemKind::Region, message));
+        let mut left_out = self.copies.unlisted_groups(&self.host_view());
+        // Without a majority of the voters, no region has a leader either. But a stopped copy decides where the operator can recover.
+        if self.condition_monitor.condition().degraded {
+            left_out.extend(self.groups.overview().statuses().filter(|status| status.error.is_none()).map(|status| status.group));
+        }
+        for message in self.groups.failures().problems(&left_out, &self.settings, self.now.time) {
+            add(ProblemKind::Region, message);
         }
         self.copies.copy_problems(&self.host_view()).into_iter().for_each(|message| add(ProblemKind::Region, message));
         if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) {

@@ -1,4 +1,4 @@
-//! The problems that the leader of the cluster finds with the voters of regions.
+//! The problems that the leader of the cluster finds with the voters of regions and state machines.
 
 use std::collections::BTreeSet;
 
@@ -20,18 +20,20 @@ pub(super) fn region_problems(state: &ClusterState, lost: &[(RegionName, Vec<Nod
 }
 
 fn lost_majority(state: &ClusterState, region: &RegionName, failed: &[NodeId]) -> String {
+    let title = title_of(state, region);
     let recovery = format!("run `hivemind region recover {region}` on a host that has a copy; `hivemind region copies` lists them");
     if let Some(site) = state.region(region).and_then(|(_, region)| cut_off_majority(state, region)) {
         return format!(
-            "the region {region} has the majority of its voters in the site {site}, which is cut off. It may still work there; check the \
+            "{title} has the majority of its voters in the site {site}, which is cut off. It may still work there; check the \
              link. Only if that site is gone for good, {recovery}"
         );
     }
     let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
     // Evicted voters cannot return.
     let start = if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
+    let effect = if state.is_state_machine(region) { "does not answer" } else { "cannot be written and has only stale reads" };
     format!(
-        "the region {region} cannot be written and has only stale reads, because it has lost the majority of its voters; {start}{recovery}"
+        "{title} {effect}, because it has lost the majority of its voters; {start}{recovery}"
     )
 }
 
@@ -48,10 +50,8 @@ fn too_few_voters(state: &ClusterState, region: &RegionInfo) -> Option<String> {
         0 => "so it is not ready".to_owned(),
         voters => format!("and it has only {voters}"),
     };
-    let mut message = format!(
-        "the region {name} needs {size} hosts that take part in it, {consequence}; add \"{name}\" to `regions` in the settings of another host, and \
-         restart it"
-    );
+    let advice = how_to_add_host(state, name);
+    let mut message = format!("{} needs {size} hosts that take part in it, {consequence}; {advice}", title_of(state, name));
     if state.hosts_of_region(region).any(|node| state.is_aboard(node)) {
         let places = places_of(state, state.hosts_of_region(region));
         message += &format!(". They must be online, and all ashore or all on one ship. Now they are {places}");
@@ -65,9 +65,10 @@ fn voters_that_are_down(state: &ClusterState, region: &RegionInfo) -> Vec<String
     let is_down = |voter: &NodeId| state.has_failed(*voter) && !(state.is_aboard(*voter) && state.is_cut_off(*voter));
     let describe = |voter: NodeId| {
         format!(
-            "{} is down, and keeps its vote in the region {name} until another host replaces it; start it. If it is gone for good, add \
-             \"{name}\" to `regions` in the settings of another host, and restart that",
-            name_of(state, voter)
+            "{} is down, and keeps its vote in {} until another host replaces it; start it. If it is gone for good, {}",
+            name_of(state, voter),
+            title_of(state, name),
+            how_to_add_host(state, name)
         )
     };
     region.voters.iter().copied().filter(is_down).map(describe).collect()
@@ -76,6 +77,7 @@ fn voters_that_are_down(state: &ClusterState, region: &RegionInfo) -> Vec<String
 /// The hosts that take part in a region, but have no connections in both directions with its voters.
 fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo) -> Vec<String> {
     let name = &region.name;
+    let title = title_of(state, name);
     let others = |host: NodeId| region.voters.iter().copied().filter(move |voter| *voter != host);
     let is_out_of_reach = |host: &NodeId| {
         let is_obstacle = |voter: NodeId| state.fits_region(voter, region) && !state.can_vote_together(*host, voter);
@@ -84,7 +86,7 @@ fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo) -> Vec<String> 
     let describe = |host: NodeId| {
         let consequence = if region.has_member(host) { "It keeps its copy until another host replaces it" } else { "It gets no vote" };
         format!(
-            "{} is {}, so it and the voters of the region {name} ({}) cannot all connect to each other. {consequence}; correct `site`, \
+            "{} is {}, so it and the voters of {title} ({}) cannot all connect to each other. {consequence}; correct `site`, \
              `behind_nat` or `addresses` in its settings, or remove \"{name}\" from its `regions`, and restart it",
             name_of(state, host),
             places_of(state, [host]),
@@ -92,6 +94,19 @@ fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo) -> Vec<String> 
         )
     };
     state.hosts_of_region(region).filter(is_out_of_reach).take(MAX_OUT_OF_REACH).map(describe).collect()
+}
+
+fn title_of(state: &ClusterState, name: &RegionName) -> String {
+    let kind = if state.is_state_machine(name) { "state machine" } else { "region" };
+    format!("the {kind} {name}")
+}
+
+fn how_to_add_host(state: &ClusterState, name: &RegionName) -> String {
+    if state.is_state_machine(name) {
+        format!("run its program on another host, as a voter or with the region {name}. A daemon cannot take part")
+    } else {
+        format!("add \"{name}\" to `regions` in the settings of another host, and restart it")
+    }
 }
 
 /// Where hosts are, such as "ashore and on the ship aurora".

@@ -7,15 +7,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
-use hivemind_records::internal::{Query, wire};
 use imbl::OrdSet;
 
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::control::{ControlPlane, VoterProblem};
 use crate::frame::Channel;
-use crate::groups::{CopyState, GroupHealth, Groups};
+use crate::groups::{CopyState, GroupHealth, Groups, probe};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, Phase};
 use crate::message::GroupMessage;
@@ -23,7 +21,7 @@ use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::own_membership::is_down;
 use crate::raft::configuration::Configuration;
-use crate::regions::{DEFAULT_TABLE, GLOBAL, StreamName};
+use crate::regions::GLOBAL;
 use crate::wire::feature;
 
 /// The reads of surveys have counters from this value on. The middle bits number the survey, and the lowest bits number the read.
@@ -40,7 +38,7 @@ pub struct SurveyId(u64);
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SurveyResult {
-    /// The control plane and all regions, except those on other ships.
+    /// The control plane, and all regions and state machines, except those on other ships.
     pub groups: BTreeMap<GroupId, GroupHealth>,
     /// Whether every voter has answered or is known to be down.
     pub is_complete: bool,
@@ -104,13 +102,11 @@ impl Surveys {
                 survey.groups.iter().flat_map(|(&group, health)| health.hosts().into_iter().map(move |node| (group, node))).collect();
             survey.ask_for_reports(id, view.state, ctx);
         }
-        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let query: Bytes = wire::encode_query(&Query::Exact { stream, revisions: Vec::new() }).into();
         for (group, voter) in survey.pending.clone().into_iter().filter(|(group, _)| *group != GroupId::CONTROL) {
             // Without a leader, only the first read shows whether the voter has a copy.
             for is_linearizable in [false, true] {
                 let id = ProposalId { node: ctx.node, boot: ctx.boot, counter: survey.next_counter(id, is_linearizable) };
-                let message = GroupMessage::Query { id, query: query.clone().into(), is_linearizable };
+                let message = GroupMessage::Query { id, query: probe(group).into(), is_linearizable };
                 ctx.transmit(voter, Channel::Ordered, NodeMessage::Group { group, message });
             }
         }
@@ -292,8 +288,12 @@ impl SurveyView<'_> {
         let Some(state) = self.state else { return BTreeMap::new() };
         let control = self.control.filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
         let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
-        if self.groups.overview().statuses().any(|status| status.group == GLOBAL) {
-            groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.overview().configuration(GLOBAL)));
+        for group in self.groups.overview().statuses().map(|status| status.group) {
+            // Until the feature `v0-1-3` is on, a state machine has the voters of the cluster, and only its program knows it.
+            let is_unlisted = group.is_state_machine() && !group.is_created_region() && !self.groups.is_missing(group);
+            if group == GLOBAL || is_unlisted {
+                groups.insert(group, with_voters_of_cluster(state, self.groups.overview().configuration(group)));
+            }
         }
         for (&group, region) in state.regions().iter().filter(|(_, region)| state.reaches_region(own, region)) {
             let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);

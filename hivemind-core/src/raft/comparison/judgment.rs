@@ -133,7 +133,8 @@ impl Evidence {
         debug_assert!(agreeing.is_disjoint(&differing), "no copy is both right and wrong");
         let unchecked = &(&self.voters - &agreeing) - &differing;
         let parts = self.describe_difference(&differing).unwrap_or_default();
-        Verdict { index: self.index, time: self.time, finding, agreeing, differing, unchecked, parts }
+        let trusted = self.chosen().and(self.trusted);
+        Verdict { index: self.index, time: self.time, finding, agreeing, differing, unchecked, trusted, parts }
     }
 
     /// Where the records of the first of these voters differ from another copy.

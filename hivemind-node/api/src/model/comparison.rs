@@ -10,7 +10,8 @@ pub struct CompareBody {
     /// The name of a region. Default: the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// The name of a voter of that region. If the copies differ and no majority agrees, its copy replaces the others.
+    /// The name of a voter of that region. If the copies differ and no majority agrees, its copy replaces the others. For a
+    /// state machine, it does so also against a majority.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<String>,
     /// The `index` of the comparison on which that choice rests. It is refused if a later one has found something else. Default: the last.
@@ -42,6 +43,8 @@ pub struct CopyComparison {
     pub checking: Vec<String>,
     /// The other voters that answer, and know of no damage.
     pub intact: Vec<String>,
+    /// The voters of a state machine whose programs have applied their logs again, with other results than they had acknowledged.
+    pub rewritten: Vec<String>,
 }
 
 /// What one comparison has found. Each voter is in one of the three lists of names.
@@ -60,6 +63,9 @@ pub struct ComparisonReport {
     pub differing: Vec<String>,
     /// The voters that did not answer, could not read their copies, or compute another version of the digest.
     pub unchecked: Vec<String>,
+    /// The voter whose copy an operator has chosen for this comparison.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trusted: Option<String>,
     /// What differs, in words. It can be empty.
     pub parts: String,
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::comparison::CopyComparison;
 use super::members::{MemberRef, Voters};
 use super::placement::Placement;
-use super::regions::Region;
+use super::regions::{Region, StateMachineReport};
 
 /// The voters of the cluster, and the state of all Raft groups.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -13,7 +13,7 @@ pub struct VoterReport {
     /// The voters of the cluster.
     #[serde(flatten)]
     pub list: Voters,
-    /// The control plane, the region `global`, and the other regions, except those on other ships.
+    /// The control plane, the region `global`, and the other regions and state machines, except those on other ships.
     #[serde(default)]
     pub groups: Vec<VoterGroup>,
 }
@@ -21,7 +21,7 @@ pub struct VoterReport {
 /// The control plane or a region, according to what its voters have answered just now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct VoterGroup {
-    /// The name of the region. Missing for the control plane.
+    /// The name of the region or state machine. Missing for the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// Whether a majority of its voters has confirmed a leader.
@@ -64,6 +64,18 @@ pub struct RegionReports {
     pub regions: Vec<RegionReport>,
 }
 
+/// The regions and the state machines of the cluster, with their state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "RegionReports")]
+#[non_exhaustive]
+pub struct GroupReports {
+    /// The regions, sorted by name. Each has keys and streams.
+    pub regions: Vec<RegionReport>,
+    /// The state machines of programs, sorted by name.
+    #[serde(default)]
+    pub state_machines: Vec<RegionReport>,
+}
+
 /// A region, with its state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RegionReport {
@@ -103,12 +115,15 @@ pub struct WithProgress<T> {
     /// When the copies of each group were compared. Empty without the feature `v0-1-3`.
     #[serde(default)]
     pub comparisons: Vec<CopyComparison>,
+    /// The groups in this report that are state machines.
+    #[serde(default)]
+    pub state_machines: Vec<StateMachineReport>,
 }
 
 impl<T> WithProgress<T> {
     /// Adds the progress and the placements to a report.
     pub fn new(report: T, progress: Vec<CopyProgress>, placements: Vec<Placement>) -> Self {
-        WithProgress { report, progress, placements, comparisons: Vec::new() }
+        WithProgress { report, progress, placements, comparisons: Vec::new(), state_machines: Vec::new() }
     }
 }
 

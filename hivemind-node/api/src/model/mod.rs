@@ -65,7 +65,7 @@ pub use date::ConfirmedDate;
 pub use ephemeral::{AdmittedHostDetails, MaybeEphemeral, TokenDetails, TokenOptions};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{
-    CanStop, CopyProgress, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport, WithProgress,
+    CanStop, CopyProgress, GroupReports, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport, WithProgress,
 };
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
@@ -93,7 +93,7 @@ pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOpt
 pub use region_copies::{
     PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan,
 };
-pub use regions::{Region, RegionBody, RegionHost, Regions};
+pub use regions::{Region, RegionBody, RegionHost, RegionOptions, Regions, StateMachineReport};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
     CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns, HostMethod, PossibleTarget,
@@ -102,7 +102,7 @@ pub use runs::{
 };
 pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
 pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};
-pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
+pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, StatusReport, TableCopy};
 pub use timeline::{Histogram, Timeline, TimelineEntry};
 pub use timing::{ChangedTiming, ClusterTiming, TimingBody};
 pub use tokens::{

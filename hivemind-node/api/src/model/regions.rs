@@ -44,3 +44,34 @@ pub struct RegionBody {
     #[schemars(extend("enum" = [1, 3, 5, 7, null]))]
     pub voters: Option<u8>,
 }
+
+/// The settings of a new region or state machine.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "RegionBody")]
+#[non_exhaustive]
+pub struct RegionOptions {
+    /// The number of voters that it should have. Default: 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("enum" = [1, 3, 5, 7, null]))]
+    pub voters: Option<u8>,
+    /// Keep the state machine of a program with this name, instead of records. It needs the feature `v0-1-3`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub state_machine: bool,
+}
+
+/// A Raft group that keeps the state machine of a program, instead of records.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct StateMachineReport {
+    /// Its name. The other parts of a report have it in `region`.
+    pub name: String,
+    /// The version with which it applies commands. Missing if no voter answers, and without the feature `v0-1-3`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<u32>,
+    /// The highest version that one of its programs supports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newest_version: Option<u32>,
+    /// The hosts that must run a newer program before the version rises.
+    pub held_back_by: Vec<String>,
+}

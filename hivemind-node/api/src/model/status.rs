@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Located;
 use super::members::{MemberRef, VotingStatus};
 use super::problems::Problem;
 
@@ -152,4 +153,23 @@ pub struct Readiness {
     /// Milliseconds since this node last heard from the leader, or since its start.
     #[serde(default)]
     pub leader_last_contact_ms: u64,
+}
+
+/// The status of a node, with the state machines that it keeps.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "Status")]
+#[non_exhaustive]
+pub struct StatusReport {
+    /// The status.
+    #[serde(flatten)]
+    pub status: Located<Status>,
+    /// The state machines in which the node takes part. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub state_machines: Vec<String>,
+}
+
+impl From<Located<Status>> for StatusReport {
+    fn from(status: Located<Status>) -> Self {
+        StatusReport { status, state_machines: Vec::new() }
+    }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::model::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
+use hivemind_api::model::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison, StateMachineReport};
 use hivemind_api::rfc3339;
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
@@ -12,6 +12,7 @@ use serde::Deserialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use super::voters::title_of;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm_at_terminal;
@@ -28,13 +29,13 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// Arguments of `hivemind region verify`.
 #[derive(Clone, Debug, Args)]
 pub struct VerifyArgs {
-    /// Region
+    /// Region or state machine
     #[arg(value_parser = RegionName::new, default_value = RegionName::GLOBAL)]
     name: RegionName,
     /// Compare the copies of the control plane instead
     #[arg(long, conflicts_with_all = ["name", "trust"])]
     control_plane: bool,
-    /// If the copies differ and no majority agrees, continue with the copy of this voter. The others are set aside
+    /// If the copies differ and no majority agrees, continue with the copy of this voter. The others are set aside. For a state machine, this also overrules a majority
     #[arg(long, value_name = "HOST", value_parser = NodeName::new)]
     trust: Option<NodeName>,
     /// Do not ask for confirmation
@@ -45,18 +46,50 @@ pub struct VerifyArgs {
 /// The part that the reports about the voters and about a region share.
 #[derive(Deserialize)]
 struct Comparisons {
+    #[serde(default)]
     comparisons: Vec<CopyComparison>,
+    #[serde(default)]
+    state_machines: Vec<StateMachineReport>,
+}
+
+impl Comparisons {
+    async fn fetch(client: &ApiClient, body: &CompareBody) -> Result<Self, CliError> {
+        let path = body.region.as_ref().map_or_else(|| "/api/v1/voters".to_owned(), |name| format!("/api/v1/regions/{name}"));
+        client.get(&path).await
+    }
+
+    fn of(&self, body: &CompareBody) -> CopyComparison {
+        self.comparisons.iter().find(|comparison| comparison.region == body.region).cloned().unwrap_or_default()
+    }
+}
+
+/// The group whose copies are compared.
+struct Compared<'a> {
+    /// `None` for the control plane.
+    name: Option<&'a str>,
+    title: String,
+    /// Its voters compare the results of commands, and only an operator replaces a copy.
+    is_state_machine: bool,
+}
+
+impl<'a> Compared<'a> {
+    fn new(name: Option<&'a str>, machines: &[StateMachineReport]) -> Self {
+        let is_state_machine = machines.iter().any(|machine| Some(machine.name.as_str()) == name);
+        Compared { name, title: title_of(name, machines), is_state_machine }
+    }
 }
 
 pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
     let mut body = CompareBody::default();
     body.region = (!args.control_plane).then(|| args.name.to_string());
     body.trust = args.trust.as_ref().map(ToString::to_string);
+    let known = Comparisons::fetch(client, &body).await?;
+    let group = Compared::new(body.region.as_deref(), &known.state_machines);
     if let Some(host) = &body.trust {
-        let last = current(client, &body).await?.last;
+        let last = known.of(&body).last;
         body.seen = Some(last.as_ref().map_or(0, |last| last.index));
-        let found = last.map(|last| describe_finding(body.region.as_deref(), &last)).unwrap_or_default();
-        let effect = format!("{found}the voters whose copies differ from that of {host} set them aside, and take its records");
+        let found = last.map(|last| describe_finding(&group, &last)).unwrap_or_default();
+        let effect = format!("{found}the voters whose copies differ from that of {host} set them aside, and take its data");
         confirm_at_terminal(args.yes, &effect, printer)?;
     }
 
@@ -65,28 +98,30 @@ pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Prin
         Err(error) if body.trust.is_some() => return Err(error.after("the copy may have been chosen: see `hivemind problems`")),
         result => result?,
     };
+    let mut rewritten = Vec::new();
     // Any other result is a failure whatever the checks find.
     if matches!(report.result, ComparisonResult::Equal | ComparisonResult::Alone) {
-        keep_intact(&mut report, &wait_for_checks(client, &body).await?);
+        let checked = wait_for_checks(client, &body).await?;
+        keep_intact(&mut report, &checked.intact);
+        // A choice accepts these results, although the voters may not have applied that yet.
+        if report.trusted.is_none() {
+ rewritten = checked.rewritten; }
     }
-    printer.data(&report, |report| describe_report(body.region.as_deref(), report))?;
-    outcome(&report, body.trust.as_ref())
+    // A region also follows a majority that happens to agree with the operator.
+    let is_followed = !group.is_state_machine || report.trusted == body.trust;
+    let result = outcome(&report, if is_followed { body.trust.as_ref() } else { None });
+    printer.data(&report, |report| describe_report(&group, report))?;
+    if rewritten.is_empty() { result } else { Err(CliError::Refused(describe_rewrite(&rewritten))) }
 }
 
-async fn current(client: &ApiClient, body: &CompareBody) -> Result<CopyComparison, CliError> {
-    let path = body.region.as_ref().map_or_else(|| "/api/v1/voters".to_owned(), |name| format!("/api/v1/regions/{name}"));
-    let found: Comparisons = client.get(&path).await?;
-    Ok(found.comparisons.into_iter().find(|comparison| comparison.region == body.region).unwrap_or_default())
-}
-
-/// Waits until no voter checks its files and logs. Returns the voters without damage.
-async fn wait_for_checks(client: &ApiClient, body: &CompareBody) -> Result<Vec<String>, CliError> {
+/// Waits until no voter checks its files and logs.
+async fn wait_for_checks(client: &ApiClient, body: &CompareBody) -> Result<CopyComparison, CliError> {
     let (hosts, shown) = watch::channel(String::new());
     let _line = ProgressLine::changing(move || format!("checking files and logs (Ctrl-C is safe): {}", *shown.borrow()));
     loop {
-        let comparison = current(client, body).await?;
+        let comparison = Comparisons::fetch(client, body).await?.of(body);
         if comparison.checking.is_empty() {
-            return Ok(comparison.intact);
+            return Ok(comparison);
         }
         hosts.send_replace(comparison.checking.join(", "));
         sleep(POLL_INTERVAL).await;
@@ -101,11 +136,10 @@ fn keep_intact(report: &mut ComparisonReport, intact: &[String]) {
     }
 }
 
-/// Whether the choice would have decided a comparison. That one has then begun before the choice arrived, or under a new leader.
+/// Whether a comparison has found the same again, without the choice. It has begun before the choice arrived, or under a new leader.
 fn has_missed_choice(report: &ComparisonReport, body: &CompareBody, before: &CopyComparison) -> bool {
-    report.result == ComparisonResult::Undecided
-        && body.trust.as_ref().is_some_and(|host| report.differing.contains(host))
-        && before.last.as_ref().is_some_and(|seen| seen.differing == report.differing)
+    report.trusted.is_none() && body.trust.as_ref().is_some_and(|host| !report.unchecked.contains(host))
+        && before.last.as_ref().is_some_and(|seen| seen.result == report.result && seen.differing == report.differing)
 }
 
 /// Waits for a comparison that has begun after the request.
@@ -116,7 +150,7 @@ async fn wait_for_report(client: &ApiClient, body: &CompareBody, before: &CopyCo
     let mut running_at = Instant::now();
     while running_at.elapsed() < PATIENCE {
         sleep(POLL_INTERVAL).await;
-        let comparison = current(client, body).await?;
+        let comparison = Comparisons::fetch(client, body).await?.of(body);
         if let Some(report) = comparison.last
             && report.index > before.applied
             && !has_missed_choice(&report, body, before)
@@ -148,12 +182,16 @@ fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), Cl
     }
 }
 
-/// `region` is `None` for the control plane.
-fn describe_finding(region: Option<&str>, report: &ComparisonReport) -> String {
-    let group = region.map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
+fn describe_rewrite(hosts: &[String]) -> String {
+    format!("the program on {} has applied earlier commands again, with other results; `hivemind problems` says what to do", hosts.join(", "))
+}
+
+fn describe_finding(compared: &Compared<'_>, report: &ComparisonReport) -> String {
+    let group = &compared.title;
     let agreeing = report.agreeing.join(", ");
     let differing = report.differing.join(", ");
     let mut text = match report.result {
+        ComparisonResult::Equal if compared.is_state_machine => format!("the commands of {group} had the same results on {agreeing}\n"),
         ComparisonResult::Equal => format!("the copies of {group} on {agreeing} are equal\n"),
         ComparisonResult::Alone => format!("{agreeing} has the only copy of {group}, and can read it\n"),
         ComparisonResult::Outvoted => format!("{group} differs on {differing} from the copy on {agreeing}\n"),
@@ -170,23 +208,31 @@ fn describe_finding(region: Option<&str>, report: &ComparisonReport) -> String {
 }
 
 /// The finding, and what follows from it.
-fn describe_report(region: Option<&str>, report: &ComparisonReport) -> String {
-    let text = describe_finding(region, report);
-    match region {
+fn describe_report(group: &Compared<'_>, report: &ComparisonReport) -> String {
+    let text = describe_finding(group, report);
+    match group.name {
         _ if report.differing.is_empty() => text,
+        Some(name) if group.is_state_machine && report.trusted.is_none() => {
+            format!("{text}correct the program, and then choose a copy: `hivemind region verify {name} --trust HOST`\n")
+        }
         Some(_) if report.result == ComparisonResult::Outvoted => text + "each differing copy is set aside and replaced automatically\n",
         _ => text + "`hivemind problems` says what to do\n",
     }
 }
 
 /// The lines for `hivemind region show`.
-pub(crate) fn describe_comparison(comparison: &CopyComparison) -> String {
+pub(crate) fn describe_comparison(comparison: &CopyComparison, machines: &[StateMachineReport]) -> String {
+    let group = Compared::new(comparison.region.as_deref(), machines);
+    let compared = if group.is_state_machine { "results" } else { "copies" };
     let mut text = match comparison.equal_at_ms {
-        Some(time) => format!("its copies were last found equal at {}\n", rfc3339(Timestamp(time))),
-        None => "its copies have not been found equal since its voters started\n".to_owned(),
+        Some(time) => format!("its {compared} were last found equal at {}\n", rfc3339(Timestamp(time))),
+        None => format!("its {compared} have not been found equal since its voters started\n"),
     };
     if let Some(report) = comparison.last.as_ref().filter(|report| report.result != ComparisonResult::Equal) {
-        text += &describe_report(comparison.region.as_deref(), report);
+        text += &describe_report(&group, report);
+    }
+    if !comparison.rewritten.is_empty() {
+        text += &format!("{}\n", describe_rewrite(&comparison.rewritten));
     }
     if let Some(percent) = comparison.percent {
         text += &format!("its voters are comparing their copies: {percent} %\n");

@@ -3,12 +3,13 @@
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
-use hivemind_api::model::{CopyProgress, MemberState, Region, RegionReport, WithProgress};
+use hivemind_api::model::{CopyProgress, MemberState, Region, RegionReport, StateMachineReport, WithProgress};
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::members::member_name;
+use crate::cluster::voters::title_of;
 use crate::connection::client::ApiClient;
 use crate::terminal::printer::{Printer, counted};
 use crate::terminal::progress::ProgressLine;
@@ -18,13 +19,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// One line for each copy.
-pub(crate) fn describe_progress(copies: &[CopyProgress]) -> String {
+pub(crate) fn describe_progress(copies: &[CopyProgress], machines: &[StateMachineReport]) -> String {
     let line = |copy: &CopyProgress| {
         let host = member_name(&copy.member);
         let region = &copy.region;
         let records = counted(copy.missing_records, "record");
         if copy.expected_bytes.is_some() {
-            format!("{host} is fetching the region {region}: {}\n", fetched(copy))
+            format!("{host} is fetching {}: {}\n", title_of(Some(region), machines), fetched(copy))
         } else if copy.needs_salvage {
             format!("{host} lacks {records} that no voter can read; see `hivemind region salvage {region}`\n")
         } else {
@@ -54,12 +55,14 @@ pub(crate) async fn follow_new_voters(client: &ApiClient, name: &RegionName, pri
     let (text, shown) = watch::channel(String::new());
     let line = ProgressLine::changing(move || format!("adding voters (Ctrl-C is safe){}", *shown.borrow()));
     let mut copies = Vec::new();
+    let mut machines = Vec::new();
     let mut last_change = Instant::now();
     // The recovery has succeeded, so an error only ends the display.
     while let Ok(found) = client.get::<WithProgress<RegionReport>>(&format!("/api/v1/regions/{name}")).await {
         if !expects_voters(&found.report.region) {
             return;
         }
+        machines = found.state_machines;
         if found.progress != copies {
             copies = found.progress;
             last_change = Instant::now();
@@ -71,5 +74,5 @@ pub(crate) async fn follow_new_voters(client: &ApiClient, name: &RegionName, pri
         sleep(POLL_INTERVAL).await;
     }
     drop(line);
-    printer.note(&format!("{}`hivemind region show {name}` shows how far its new voters are", describe_progress(&copies)));
+    printer.note(&format!("{}`hivemind region show {name}` shows how far its new voters are", describe_progress(&copies, &machines)));
 }

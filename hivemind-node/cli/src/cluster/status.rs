@@ -1,6 +1,6 @@
 //! `hivemind status`.
 
-use hivemind_api::model::{Certificate, Located, Role, Status, VotingStatus};
+use hivemind_api::model::{Certificate, Role, Status, StatusReport, VotingStatus};
 use serde::Serialize;
 
 use super::members::{member_name, voting_status_name};
@@ -14,18 +14,19 @@ use crate::terminal::printer::Printer;
 #[derive(Serialize)]
 struct NodeReport {
     #[serde(flatten)]
-    status: Located<Status>,
+    status: StatusReport,
     /// The problems of this node that other members report.
     reported_by_others: Vec<String>,
 }
 
 pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let status: Located<Status> = client.get("/api/v1/status").await?;
-    let reported_by_others = problems::reported_by_others(client, &status.item).await.unwrap_or_else(|error| {
+    let status: StatusReport = client.get("/api/v1/status").await?;
+    let reported_by_others = problems::reported_by_others(client, &status.status.item).await.unwrap_or_else(|error| {
         printer.note(&format!("cannot tell what other members report about this node: {}", error.message().unwrap_or_default()));
         Vec::new()
     });
     printer.data(&NodeReport { status, reported_by_others }, |NodeReport { status, reported_by_others: others }| {
+        let StatusReport { status, state_machines, .. } = status;
         let link = if status.cut_off { ", cut off from a majority of the voters" } else { "" };
         let site = status.site.as_ref().map(|site| ("site", format!("{site}{link}")));
         let status = &status.item;
@@ -49,7 +50,8 @@ pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
             ("certificate", status.certificate.as_ref().map(format_certificate).unwrap_or_default()),
             ("version", status.version.clone()),
         ];
-        let regions = Some(("regions", format_roles(status, region_of))).filter(|(_, regions)| !regions.is_empty());
+        let regions = format_roles(status, |role| region_of(role).filter(|name| !state_machines.contains(name)));
+        let regions = Some(("regions", regions)).filter(|(_, regions)| !regions.is_empty());
         let copies = status.table_copies.iter().map(|copy| {
             let state =
                 copy.stale_since.as_ref().map_or_else(|| "up to date".to_owned(), |time| format!("stale: no voter answers since {time}"));
@@ -60,6 +62,7 @@ pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
             .into_iter()
             .chain(site)
             .chain(regions)
+            .chain(state_machines.iter().map(|name| ("state machine", name.clone())))
             .chain(copies)
             .chain(problems)
             .map(|(label, value)| format!("{label:<13} {value}").trim_end().to_owned() + "\n")

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::model::{
-    ActionBody, ActionResult, CanStop, MemberRef, Placement, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport, VotingStatus,
+    ActionBody, ActionResult, CanStop, MemberRef, Placement, StateMachineReport, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport, VotingStatus,
     WithProgress,
 };
 use hivemind_core::ids::NodeName;
@@ -46,7 +46,7 @@ pub enum VotersSubcommand {
 
 pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let report: WithProgress<VoterReport> = client.get("/api/v1/voters").await?;
-    printer.data(&report, |WithProgress { report: VoterReport { list: voters, groups }, progress, placements, .. }| {
+    printer.data(&report, |WithProgress { report: VoterReport { list: voters, groups }, progress, placements, state_machines, .. }| {
         let row = |voter: &Voter| {
             let is_leader = voters.leader.as_ref().is_some_and(|leader| leader.id == voter.member.id);
             let voter_override = match voter.voter_override {
@@ -65,11 +65,11 @@ pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
             ]
         };
         let rows: Vec<_> = voters.voters.iter().map(row).collect();
-        let groups = describe_groups(groups, placements);
+        let groups = describe_groups(groups, placements, state_machines);
         table_with_regions(&["NAME", "ID", SITE, "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows)
             + "\n"
             + &groups
-            + &describe_progress(progress)
+            + &describe_progress(progress, state_machines)
     })
 }
 
@@ -79,22 +79,41 @@ fn site_of(member: &MemberRef, placements: &[Placement]) -> String {
     sites.find(|site| site.voters.contains(member)).and_then(|site| site.site.clone()).unwrap_or_default()
 }
 
-/// A line for each group, and one for the leader of each region.
-pub(crate) fn describe_groups(groups: &[VoterGroup], placements: &[Placement]) -> String {
-    let placement_of = |group: &VoterGroup| placements.iter().find(|placement| placement.region == group.region);
-    let lines = groups.iter().map(|group| describe_group(group, placement_of(group)));
-    lines.chain(placements.iter().filter_map(describe_leader)).collect()
+/// The kind and the name of a group. `name` is `None` for the control plane.
+pub(crate) fn title_of(name: Option<&str>, machines: &[StateMachineReport]) -> String {
+    match name {
+        None => "the control plane".to_owned(),
+        Some(name) if machines.iter().any(|machine| machine.name == name) => format!("the state machine {name}"),
+        Some(name) => format!("the region {name}"),
+    }
 }
 
-fn describe_leader(placement: &Placement) -> Option<String> {
+/// A line for each group, for its leader, and for the version of each state machine.
+pub(crate) fn describe_groups(groups: &[VoterGroup], placements: &[Placement], machines: &[StateMachineReport]) -> String {
+    let placement_of = |group: &VoterGroup| placements.iter().find(|placement| placement.region == group.region);
+    let lines = groups.iter().map(|group| describe_group(group, placement_of(group), machines));
+    let leaders = placements.iter().filter_map(|placement| describe_leader(placement, machines));
+    lines.chain(leaders).chain(machines.iter().filter_map(describe_version)).collect()
+}
+
+fn describe_version(machine: &StateMachineReport) -> Option<String> {
+    let mut line = format!("the state machine {} has version {}", machine.name, machine.version?);
+    if !machine.held_back_by.is_empty() {
+        line += &format!("; version {} waits for a newer program on {}", machine.newest_version?, machine.held_back_by.join(", "));
+    }
+    Some(line + "\n")
+}
+
+fn describe_leader(placement: &Placement, machines: &[StateMachineReport]) -> Option<String> {
+    let title = title_of(placement.region.as_deref(), machines);
     let region = placement.region.as_ref()?;
     if let Some(ship) = &placement.ship {
-        return Some(format!("the region {region} is on the ship {ship}; for its state, run `hivemind region show {region}` there\n"));
+        return Some(format!("{title} is on the ship {ship}; for its state, run `hivemind region show {region}` there\n"));
     }
     let leader = placement.leader.as_ref().map(member_name);
     Some(match &placement.leader_site {
-        Some(site) => format!("{} leads the region {region}, which prefers the site {site}\n", leader.as_deref().unwrap_or("no voter")),
-        None => format!("{} leads the region {region}\n", leader?),
+        Some(site) => format!("{} leads {title}, which prefers the site {site}\n", leader.as_deref().unwrap_or("no voter")),
+        None => format!("{} leads {title}\n", leader?),
     })
 }
 
@@ -110,8 +129,8 @@ fn describe_site_loss(placement: &Placement) -> String {
 }
 
 /// A line that says which failures a group survives, and which voters do not count.
-fn describe_group(group: &VoterGroup, placement: Option<&Placement>) -> String {
-    let mut line = group.region.as_ref().map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
+fn describe_group(group: &VoterGroup, placement: Option<&Placement>, machines: &[StateMachineReport]) -> String {
+    let mut line = title_of(group.region.as_deref(), machines);
     line += &match group.tolerated_failures {
         _ if group.copies.is_empty() => " has not started".to_owned(),
         _ if !group.has_quorum => " has no majority".to_owned(),
@@ -129,7 +148,7 @@ fn describe_group(group: &VoterGroup, placement: Option<&Placement>) -> String {
             VoterCopyState::Current => continue,
             VoterCopyState::Behind if group.has_quorum => "has not caught up",
             VoterCopyState::Behind => "hears no leader",
-            VoterCopyState::Missing => "has no copy",
+            VoterCopyState::Missing => "has no copy that works",
             VoterCopyState::NoAnswer => "does not answer",
         };
         line += &format!("; {} {state}", member_name(&copy.member));

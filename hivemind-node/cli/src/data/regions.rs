@@ -1,9 +1,9 @@
-//! `hivemind region`: the groups of hosts that keep records.
+//! `hivemind region`: the groups of hosts that keep records, or the state machine of a program.
 
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{Region, RegionBody, RegionHost, RegionReport, RegionReports, Streams, WithProgress};
+use hivemind_api::model::{GroupReports, Region, RegionBody, RegionHost, RegionOptions, RegionReport, Streams, WithProgress};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use crate::cluster::comparison::{self, VerifyArgs, describe_comparison};
 use crate::cluster::copy_progress::describe_progress;
 use crate::cluster::members::member_name;
-use crate::cluster::voters::describe_groups;
+use crate::cluster::voters::{describe_groups, title_of};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::recovery::confirm_date::{self, ConfirmDateArgs};
@@ -31,7 +31,7 @@ const READY_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Clone, Debug, Subcommand)]
 pub enum RegionSubcommand {
     /// Create a region. Hosts take part in it if `regions` in their settings has its name
-    #[command(after_help = "Example:\n  hivemind region create eu")]
+    #[command(after_help = "Example:\n  hivemind region create eu\n  hivemind region create ledger --state-machine")]
     Create {
         /// Name: a-z, 0-9, - and _
         #[arg(value_parser = RegionName::new)]
@@ -39,11 +39,14 @@ pub enum RegionSubcommand {
         /// Number of voters, which keep its records: 1, 3, 5 or 7
         #[arg(long, value_name = "N", default_value_t = 3, value_parser = parse_region_size)]
         voters: u8,
+        /// Keep the state machine with this name instead of records. Only hosts that run its program take part
+        #[arg(long)]
+        state_machine: bool,
     },
-    /// List the regions and their hosts
+    /// List the regions and state machines, and their hosts
     #[command(after_help = "Example:\n  hivemind region list")]
     List,
-    /// Show the hosts of a region, and the progress of their transfers and repairs
+    /// Show the hosts of a region or state machine, and the progress of their transfers and repairs
     #[command(after_help = "Example:\n  hivemind region show eu")]
     Show {
         /// Region
@@ -53,7 +56,7 @@ pub enum RegionSubcommand {
     /// Compare the copies of the voters now. Exit status 1 if they differ, and 3 if one could not be compared
     #[command(after_help = "Example:\n  hivemind region verify global\n  hivemind region verify --control-plane")]
     Verify(VerifyArgs),
-    /// Delete a region with all its records
+    /// Delete a region or state machine with all its data
     #[command(after_help = "Example:\n  hivemind region delete eu")]
     Delete {
         /// Region
@@ -103,7 +106,12 @@ pub enum RegionSubcommand {
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
-        RegionSubcommand::Create { name, voters } => create(client, name, *voters, printer).await,
+        RegionSubcommand::Create { name, voters, state_machine } => {
+            let mut options = RegionOptions::default();
+            options.voters = Some(*voters);
+            options.state_machine = *state_machine;
+            create(client, name, &options, printer).await
+        }
         RegionSubcommand::List => list(client, printer).await,
         RegionSubcommand::Show { name } => show(client, name, printer).await,
         RegionSubcommand::Verify(args) => comparison::verify(client, args, printer).await,
@@ -123,77 +131,92 @@ fn names(region: &Region, is_voter: bool) -> String {
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let regions: RegionReports = client.get(&routes::regions()).await?;
-    printer.data(&regions, |regions| {
-        let row = |region: &Region| vec![region.name.clone(), region.size.to_string(), names(region, true), names(region, false)];
-        table(&["REGION", "SIZE", "VOTERS", "OTHER HOSTS"], regions.regions.iter().map(|report| row(&report.region)))
+    let list: GroupReports = client.get(&routes::regions()).await?;
+    printer.data(&list, |list| {
+        let table_of = |kind: &str, reports: &[RegionReport]| {
+            let row = |region: &Region| vec![region.name.clone(), region.size.to_string(), names(region, true), names(region, false)];
+            table(&[kind, "SIZE", "VOTERS", "OTHER HOSTS"], reports.iter().map(|report| row(&report.region)))
+        };
+        let regions = table_of("REGION", &list.regions);
+        if list.state_machines.is_empty() { regions } else { format!("{regions}\n{}", table_of("STATE MACHINE", &list.state_machines)) }
     })
 }
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
     let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
-    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, comparisons, .. }| {
+    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, comparisons, state_machines, .. }| {
         let row = |host: &RegionHost| {
             let voter = if host.voter { "yes" } else { "no" };
             vec![member_name(&host.member), voter.to_owned(), printer.state(host.state)]
         };
         let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
-        let mut group = format!("\n{}", describe_groups(group.as_slice(), placements));
+        let mut group = format!("\n{}", describe_groups(group.as_slice(), placements, state_machines));
         if has_several_copies {
-            group.extend(comparisons.iter().map(describe_comparison));
+            group.extend(comparisons.iter().map(|comparison| describe_comparison(comparison, state_machines)));
         }
-        table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress)
+        table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress, state_machines)
     })?;
-    note_missing_hosts(&found.report.region, printer);
+    note_missing_hosts(&found, printer);
     Ok(())
 }
 
-async fn create(client: &ApiClient, name: &RegionName, voters: u8, printer: &Printer) -> Result<(), CliError> {
-    let mut region: Region = client.write_once(routes::region(name).put().json(&RegionBody { voters: Some(voters) })).await?;
+async fn create(client: &ApiClient, name: &RegionName, options: &RegionOptions, printer: &Printer) -> Result<(), CliError> {
+    client.write_once::<Region>(routes::region(name).put().json(options)).await?;
     let progress = printer.progress(format!("waiting for the voters of {name}"));
     let until = Instant::now() + READY_TIMEOUT;
     let is_complete = |region: &Region| region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size;
-    while !is_complete(&region) && Instant::now() < until {
+    let found = loop {
         sleep(READY_INTERVAL).await;
-        region = client.get(&routes::region(name)).await?;
-    }
+        let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
+        if is_complete(&found.report.region) || Instant::now() >= until {
+            break found;
+        }
+    };
     drop(progress);
-    printer.result(&region, |region| match region.ready {
-        true => format!("created the region {name}; its voters: {}\n", names(region, true)),
-        false => format!("created the region {name}, which is not ready yet\n"),
+    let title = title_of(Some(name.as_str()), &found.state_machines);
+    printer.result(&found.report.region, |region| match region.ready {
+        true => format!("created {title}; its voters: {}\n", names(region, true)),
+        false => format!("created {title}, which is not ready yet\n"),
     })?;
-    note_missing_hosts(&region, printer);
+    note_missing_hosts(&found, printer);
     Ok(())
 }
 
-/// Says what to do if too few hosts take part in a region.
-fn note_missing_hosts(region: &Region, printer: &Printer) {
-    let (name, present) = (&region.name, region.hosts.len() as u64);
-    if present < region.size {
-        let first = if region.ready { "" } else { "the region starts when enough hosts take part in it. " };
-        printer.note(&format!(
-            "{first}{present} of {} hosts take part. On another one, set `regions = [\"{name}\"]` in node.toml, and restart it",
-            region.size
-        ));
-        if !region.ready {
-            printer.note("if it will never have so many hosts, delete the region, and create it again with --voters 1");
-        }
+/// Says what to do if too few hosts take part in a region or state machine.
+fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
+    let Region { name, size, ready, hosts } = &found.report.region;
+    if hosts.len() as u64 >= *size {
+        return;
+    }
+    let (kind, advice) = match found.state_machines.is_empty() {
+        true => ("region", format!("set `regions = [\"{name}\"]` in node.toml, and restart it")),
+        false => ("state machine", format!("run its program, as a voter or with the region {name}")),
+    };
+    let first = if *ready { String::new() } else { format!("the {kind} starts when enough hosts take part in it. ") };
+    printer.note(&format!("{first}{} of {size} hosts take part. On another one, {advice}", hosts.len()));
+    // After a recovery or restore, it has voters with data before it is ready.
+    if !ready && found.report.group.as_ref().is_none_or(|group| group.copies.is_empty()) {
+        printer.note(&format!("if it will never have so many hosts, delete the {kind}, and create it again with --voters 1"));
     }
 }
 
+/// The kind and the name of a region or state machine. The request that follows reports any error.
+async fn fetch_title(client: &ApiClient, name: &RegionName) -> String {
+    let found: Option<WithProgress<RegionReport>> = client.get(&routes::region(name)).await.ok();
+    title_of(Some(name.as_str()), &found.map(|found| found.state_machines).unwrap_or_default())
+}
+
 async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+    let title = fetch_title(client, name).await;
     if !is_confirmed {
-        // A region without a majority does not answer, but can be deleted.
+        // A region without a majority does not answer, but can be deleted. A state machine has no streams.
         let streams: Option<Streams> = client.get(&routes::streams().in_region(name.as_str())).await.ok();
-        let records = streams.map(|streams| streams.streams.iter().map(|stream| stream.records).sum::<u64>().to_string());
-        printer.note(&format!(
-            "this deletes the region {name} with {} records, and its copies that are set aside",
-            records.as_deref().unwrap_or("all its")
-        ));
+        let records = streams.map(|streams| format!("{} records", streams.streams.iter().map(|stream| stream.records).sum::<u64>()));
+        printer.note(&format!("this deletes {title} with {}, and its copies that are set aside", records.as_deref().unwrap_or("all its data")));
     }
     confirm(is_confirmed, printer)?;
     let deleted: Region = client.write_once(routes::region(name).delete().json(&RegionBody::default())).await?;
-    printer.result(&deleted, |region| format!("deleted the region {}\n", region.name))
+    printer.result(&deleted, |_| format!("deleted {title}\n"))
 }
 
 fn parse_region_size(text: &str) -> Result<u8, String> {

@@ -20,13 +20,33 @@ const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, 
 /** When the copies of a group were last found equal. @param {Voters["groups"][number]} group @param {CopyComparison[]} comparisons */
 function foundEqual({ region, copies }, comparisons) {
   const comparison = comparisons.find((one) => one.region === region);
+  if (comparison?.rewritten?.length) return badge("down", `rewritten on ${comparison.rewritten.join(", ")}`);
   if (copies.length < 2) return "one copy";
   if (comparison?.last?.differing.length) return badge("down", `differs on ${comparison.last.differing.join(", ")}`);
   return comparison?.equal_at_ms ? time(comparison.equal_at_ms) : "not yet";
 }
 
-/** @param {{region?: string}} group */
-const groupName = ({ region }) => (region ? `region ${region}` : "cluster");
+/** @param {{region?: string}} group @param {StateMachine[]} machines */
+function groupName({ region }, machines) {
+  if (!region) return "cluster";
+  return machines.some(({ name }) => name === region) ? `state machine ${region}` : `region ${region}`;
+}
+
+/** @param {StateMachine[]} machines */
+function versionCard(machines) {
+  const rows = table(
+    machines,
+    ({ name }) => name,
+    {
+      Name: ({ name }) => name,
+      Version: ({ version }) => String(version ?? "unknown"),
+      "Next version": ({ newest_version, held_back_by }) =>
+        held_back_by.length > 0 ? `${newest_version} waits for a newer program on ${held_back_by.join(", ")}` : "none",
+    },
+    "",
+  );
+  return machines.length > 0 && card("State machines", rows);
+}
 
 /** The sites whose loss would stop a group. Empty if there are none. @param {Placement} placement */
 function neededSites({ sites }) {
@@ -43,13 +63,13 @@ function survivalNote(group, placements) {
 }
 
 /** @param {Voters} voters */
-function placementCard({ placements = [], leader: clusterLeader }) {
+function placementCard({ placements = [], state_machines = [], leader: clusterLeader }) {
   const withSites = placements.filter(({ sites }) => sites.length > 0);
   const rows = table(
     withSites,
     ({ region }) => region ?? "",
     {
-      Group: groupName,
+      Group: (group) => groupName(group, state_machines),
       Votes: ({ sites }) => sites.map(({ site, voters }) => `${site ?? "no site"}: ${voters.length}`).join(", "),
       "Stopped by the loss of": (placement) => neededSites(placement) || "no single site",
       Leader: ({ region, leader, leader_site, ship }) => {
@@ -115,6 +135,7 @@ export function overview(signal) {
     if (session.access && !session.access.right)
       return [heading("Overview"), card("Your credential has only grants on records", h("a", { href: "#/keys" }, "Open the keys"))];
     const [all, found, groups] = [hosts.all(), problems.data?.problems, voters.data?.groups];
+    const machines = voters.data?.state_machines ?? [];
     const services = instances.items && servicesOf(instances.items.values());
     const failing = services?.filter(({ state }) => state === "down" || state === "degraded") ?? [];
     const [weakest] =
@@ -147,6 +168,7 @@ export function overview(signal) {
       progressCard(voters.data?.progress ?? []),
       card("Cluster", all ? clusterMap(all, voters.data?.leader?.name) : pending(hosts.members), all && legend(all)),
       voters.data && placementCard(voters.data),
+      versionCard(machines),
       h(
         "div.columns",
         {},
@@ -158,7 +180,7 @@ export function overview(signal) {
                 groups,
                 ({ region }) => region ?? "",
                 {
-                  Group: groupName,
+                  Group: (group) => groupName(group, machines),
                   Voters: ({ copies }) =>
                     copies.map(({ member, state }) =>
                       badge(state, `${member.name ?? member.id}${state === "current" ? "" : `: ${state.replace("_", " ")}`}`),

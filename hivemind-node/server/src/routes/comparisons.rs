@@ -5,15 +5,12 @@ use hivemind_api::model::{ApiErrorKind, CompareBody, ComparisonResult, CopyCompa
 use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::GroupId;
 use hivemind_core::internal::{CopyChoice, surveyed_comparisons};
-use hivemind_core::regions::GLOBAL;
-use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, V0_1_3};
 use hivemind_core::wire::region::RegionName;
 
 use super::fault_tolerance::Survey;
 use super::refusal_error::refusal_error;
-use super::regions::find;
 use super::voters::find_member;
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
@@ -32,15 +29,15 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     let body: CompareBody = request.body()?;
     let survey = Survey::run(request).await?;
     let view = &*survey.view;
-    let group = find_group(request, view, body.region.as_deref())?;
-    let features: &[&str] = if group == GroupId::CONTROL { &[V0_1_3] } else { &[V0_1_3, RECORDS_2, SESSIONS, RECORDS_3] };
+    let group = find_group(request, &survey, body.region.as_deref())?;
+    let features: &[&str] = if group.has_records() { &[V0_1_3, RECORDS_2, SESSIONS, RECORDS_3] } else { &[V0_1_3] };
     for feature in features {
         view.cluster_state.require_feature(Some(feature)).map_err(|refusal| refusal_error(request, &refusal))?;
     }
     if let Some(ship) = survey.other_ship(group) {
         return Err(ApiError::new(
             ApiErrorKind::Conflict,
-            format!("the region is on the ship {ship}; run the command on one of its voters"),
+            format!("{} is on the ship {ship}; run the command on one of its voters", survey.title(group)),
         ));
     }
 
@@ -55,7 +52,7 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     let last = comparison.last.as_ref().map_or(0, |last| last.index);
     let seen = body.seen.map_or(last, |seen| seen.min(last));
     let trusted = body.trust.as_deref().map(|name| find_member(view, name)).transpose()?.map(|voter| CopyChoice { voter, seen });
-    if let Some(obstacle) = trusted.and_then(|choice| obstacle_to_choice(choice, health, &comparison)) {
+    if let Some(obstacle) = trusted.and_then(|choice| obstacle_to_choice(choice, group, health, &comparison)) {
         return Err(ApiError::new(ApiErrorKind::Conflict, obstacle));
     }
 
@@ -67,25 +64,30 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(view, &comparison)
 }
 
-fn find_group(request: &RequestContext, view: &View, region: Option<&str>) -> Result<GroupId, ApiError> {
+fn find_group(request: &RequestContext, survey: &Survey, region: Option<&str>) -> Result<GroupId, ApiError> {
     let Some(region) = region else { return Ok(GroupId::CONTROL) };
     let name = RegionName::new(region).map_err(|error| ApiError::new(ApiErrorKind::NotFound, error.to_string()))?;
-    Ok(if name.is_global() { GLOBAL } else { find(request, view, &name)?.0 })
+    survey.find(request, &name)
 }
 
 /// Why an operator cannot choose this copy.
-fn obstacle_to_choice(choice: CopyChoice, health: &GroupHealth, comparison: &CopyComparison) -> Option<String> {
+fn obstacle_to_choice(choice: CopyChoice, group: GroupId, health: &GroupHealth, comparison: &CopyComparison) -> Option<String> {
     let Some(region) = &comparison.region else {
         return Some("only the copy of a region can be chosen; for the control plane, see docs/reference/recovery.md".to_owned());
     };
     let answers = surveyed_comparisons(health);
     if !answers.contains_key(&choice.voter) {
-        return Some(format!("that host does not answer as a voter of the region {region}; see `hivemind region show {region}`"));
+        return Some(format!("that host does not answer as a voter of {region}; see `hivemind region show {region}`"));
     }
     if answers.values().any(|status| status.changed_at > choice.seen) {
         return Some(format!("a later comparison has found something else; see `hivemind region show {region}`, and choose again"));
     }
-    let is_undecided = comparison.last.as_ref().is_some_and(|last| last.result == ComparisonResult::Undecided);
+    let is_undecided = match comparison.last.as_ref().map(|last| last.result) {
+        Some(ComparisonResult::Undecided) => true,
+        // The majority may run the faulty program, so it decides nothing.
+        Some(ComparisonResult::Outvoted) => group.is_state_machine(),
+        _ => !comparison.rewritten.is_empty(),
+    };
     // The voters that have outvoted a copy can fail before it is replaced.
     let usable = answers.values().filter(|status| !status.has_diverged).count();
     if is_undecided || usable * 2 <= health.hosts().len() {

@@ -6,19 +6,22 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement, SiteVoters, VoterCopy,
+    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement, SiteVoters, StateMachineReport, VoterCopy,
     VoterCopyState, VoterGroup,
 };
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::{ComparisonFinding, Verdict, surveyed_comparisons};
+use hivemind_core::machine::Machine;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
+use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::members::{MEMBER_NAME, unknown_member};
+use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
 use crate::conversions::member_ref;
@@ -43,6 +46,8 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<CanStop>(
 pub(super) struct Survey {
     pub(super) view: Arc<View>,
     groups: BTreeMap<GroupId, GroupHealth>,
+    /// The names of all regions and state machines, also of those on other ships.
+    pub(super) names: BTreeMap<GroupId, String>,
 }
 
 impl Survey {
@@ -67,7 +72,11 @@ impl Survey {
             interval = intervals.next_delay();
             let result = handle.poll_survey(id).await.map_err(stopped)?.ok_or_else(busy)?;
             if result.is_complete || Instant::now() + interval >= deadline {
-                return Ok(Survey { view: app.view()?, groups: result.groups });
+                let view = app.view()?;
+                let mut names = BTreeMap::from([(GLOBAL, RegionName::GLOBAL.to_owned())]);
+                names.extend(view.cluster_state.regions().iter().map(|(group, region)| (*group, region.name.to_string())));
+                names.extend(handle.query(unlisted_state_machines).await.map_err(stopped)?);
+                return Ok(Survey { view, groups: result.groups, names });
             }
         }
     }
@@ -77,7 +86,8 @@ impl Survey {
         if self.other_ship(group).is_some() {
             return self.view.cluster_state.regions().get(&group).is_some_and(|region| region.reported.contains(&node));
         }
-        let is_concerned = |other: &GroupId| if group.is_created_region() { *other == group } else { !other.is_created_region() };
+        let of_cluster = [GroupId::CONTROL, GLOBAL];
+        let is_concerned = |other: &GroupId| *other == group || (of_cluster.contains(&group) && of_cluster.contains(other));
         self.groups.contains_key(&group) && self.groups.iter().all(|(other, health)| !is_concerned(other) || health.is_voter(node))
     }
 
@@ -105,6 +115,36 @@ impl Survey {
             tolerated_failures: health.tolerated_failures() as u64,
             copies: health.hosts().into_iter().map(copy).collect(),
         })
+    }
+
+    /// The group of a region or state machine.
+    pub(super) fn find(&self, request: &RequestContext, name: &RegionName) -> Result<GroupId, ApiError> {
+        // An entry of the cluster state has a higher id than an unlisted state machine with its name.
+        let found = self.names.iter().rfind(|(_, known)| known.as_str() == name.as_str());
+        found.map(|(group, _)| *group).ok_or_else(|| refusal_error(request, &Refusal::NoSuchRegion))
+    }
+
+    /// The kind and the name of a group, for messages.
+    pub(super) fn title(&self, group: GroupId) -> String {
+        self.region_name(group).map_or_else(|| "the control plane".to_owned(), |name| format!("the {} {name}", group.kind()))
+    }
+
+    pub(super) fn state_machines(&self) -> Vec<StateMachineReport> {
+        self.names.iter().filter(|(group, _)| group.is_state_machine()).map(|(group, name)| self.state_machine(*group, name)).collect()
+    }
+
+    fn state_machine(&self, group: GroupId, name: &str) -> StateMachineReport {
+        let mut report = StateMachineReport::default();
+        report.name = name.to_owned();
+        let Some(health) = self.health(group) else { return report };
+        // The leader knows the programs of the others.
+        let answers = surveyed_comparisons(health).iter().filter_map(|(node, status)| Some((*node, status.version.as_ref()?)));
+        if let Some((_, version)) = answers.max_by_key(|(node, version)| (version.current, health.leader() == Some(*node), version.newest)) {
+            report.version = Some(version.current);
+            report.newest_version = Some(version.newest);
+            report.held_back_by = version.held_back_by.iter().map(|node| self.name_of(*node)).collect();
+        }
+        report
     }
 
     pub(super) fn health(&self, group: GroupId) -> Option<&GroupHealth> {
@@ -188,6 +228,9 @@ impl Survey {
         let last = answers.values().filter_map(|status| status.last.as_ref()).max_by_key(|verdict| verdict.index);
         comparison.last = last.map(|verdict| self.report_of(verdict));
         for (node, status) in answers {
+            if status.has_rewritten {
+                comparison.rewritten.push(self.name_of(*node));
+            }
             if status.is_checking {
                 comparison.checking.push(self.name_of(*node));
             } else if !status.is_damaged {
@@ -216,20 +259,20 @@ impl Survey {
         report.agreeing = verdict.agreeing.iter().map(name_of).collect();
         report.differing = verdict.differing.iter().map(name_of).collect();
         report.unchecked = verdict.unchecked.iter().map(name_of).collect();
+        report.trusted = verdict.trusted.as_ref().map(name_of);
         report.parts.clone_from(&verdict.parts);
         report
     }
 
     fn region_name(&self, group: GroupId) -> Option<&str> {
-        if group == GLOBAL { Some(RegionName::GLOBAL) } else { Some(self.view.cluster_state.regions().get(&group)?.name.as_str()) }
+        self.names.get(&group).map(String::as_str)
     }
 
     /// Why a member must not stop because of one group.
     fn objection(&self, group: GroupId, health: &GroupHealth, node: NodeId) -> Option<String> {
-        let title = self.region_name(group).map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
-        let name = |node| self.view.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string());
+        let title = self.title(group);
         let is_unready = |other: &NodeId| *other != node && health.copy(*other) != Some(CopyState::Current);
-        let unready: Vec<String> = health.hosts().into_iter().filter(is_unready).map(name).collect();
+        let unready: Vec<String> = health.hosts().into_iter().filter(is_unready).map(|other| self.name_of(other)).collect();
         Some(match health.stop_obstacle(node)? {
             StopObstacle::VotersChange => format!("{title} is changing its voters; try again soon"),
             StopObstacle::VotersUnknown => format!("this host has no copy of {title}, so it cannot be certain; ask a voter"),
@@ -237,6 +280,39 @@ impl Survey {
             _ => format!("{title} has no majority without it; wait for {}, or see `hivemind problems`", unready.join(" and ")),
         })
     }
+}
+
+/// Until the feature `v0-1-3` is on, the cluster state lacks the state machines.
+fn unlisted_state_machines(machine: &Machine) -> Vec<(GroupId, String)> {
+    let unlisted = machine.groups().filter(|status| status.group.is_state_machine() && !status.group.is_created_region());
+    unlisted.map(|status| (status.group, status.name)).collect()
+}
+
+/// Refuses to remove a member whose copy works, while stopped copies leave its group without a majority. The leader of the cluster refuses
+/// the same if hosts have failed, but it cannot see a stopped copy.
+pub(super) async fn keep_last_working_copy(request: &RequestContext, view: &View, node: NodeId) -> Result<(), ApiError> {
+    if !view.cluster_state.regions().values().any(|region| region.reported.contains(&node)) {
+        return Ok(());
+    }
+    let survey = Survey::run(request).await?;
+    for (&group, region) in survey.view.cluster_state.regions() {
+        let Some(health) = survey.health(group) else { continue };
+        let with = |state| region.reported.iter().copied().filter(|voter| health.copy(*voter) == Some(state)).collect::<Vec<_>>();
+        let working = with(CopyState::Behind);
+        let stopped: Vec<String> = with(CopyState::Missing).into_iter().map(|voter| survey.name_of(voter)).collect();
+        let has_majority = health.has_quorum() || working.len() * 2 > region.reported.len();
+        if working.contains(&node) && !has_majority && !stopped.is_empty() {
+            let name = &region.name;
+            let detail = format!(
+                "this host may have the last copy of {}, which has stopped on {}; first repair that: see `hivemind problems`. Or run \
+                 `hivemind region recover {name}` on it, and let another host take part, or run `hivemind region delete {name}`",
+                survey.title(group),
+                stopped.join(" and ")
+            );
+            return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        }
+    }
+    Ok(())
 }
 
 async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
@@ -249,7 +325,7 @@ async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
     let mut reasons: Vec<String> = survey.groups.iter().filter_map(|(group, health)| survey.objection(*group, health, node)).collect();
     for (group, region) in view.cluster_state.regions() {
         if let Some(ship) = survey.other_ship(*group).filter(|_| region.has_member(node)) {
-            reasons.push(format!("the region {} is on the ship {ship}; ask a host there", region.name));
+            reasons.push(format!("{} is on the ship {ship}; ask a host there", survey.title(*group)));
         }
     }
     if survey.groups.is_empty() {

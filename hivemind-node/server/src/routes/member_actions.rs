@@ -13,6 +13,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use tokio::time::timeout_at;
 
 use super::admitted;
+use super::fault_tolerance::keep_last_working_copy;
 use super::members::{MEMBER_NAME, unknown_member};
 use super::records::queue::require_empty_queue;
 use super::refusal_error::refusal_error;
@@ -74,6 +75,9 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     if action == Action::Leave {
         require_empty_queue(request, &view, member).await?;
     }
+    if matches!(action, Action::Leave | Action::Evict) {
+        keep_last_working_copy(request, &view, member.node).await?;
+    }
     let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
     if request.options.dry_run {
         if admitted::is_ephemeral(request, &view, &member.key).await {
@@ -108,7 +112,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
             if matches!(action, Action::Leave | Action::Evict)
                 && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node))
             {
-                detail += ". A voter of a region stays until it is replaced, or until `hivemind problems` lists it as failed";
+                detail += ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
             }
             Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
         }

@@ -6,7 +6,6 @@ use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, SiteBody, SiteResult, TransferBody};
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::regions::GLOBAL;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::{RECORDS_3, SITES};
@@ -17,7 +16,7 @@ use tokio::time::{sleep, timeout_at};
 use super::changes::{choose_site, parse_site, view_for_dry_run};
 use super::fault_tolerance::Survey;
 use super::refusal_error::refusal_error;
-use super::regions::{REGION_NAME, find, region_name};
+use super::regions::{REGION_NAME, region_name};
 use super::voters::find_member;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
@@ -65,7 +64,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
     for feature in [SITES, RECORDS_3] {
         view.cluster_state.require_feature(Some(feature)).map_err(|refusal| refusal_error(request, &refusal))?;
     }
-    let group = if region.is_global() { GLOBAL } else { find(request, view, &region)?.0 };
+    let group = survey.find(request, &region)?;
     let requested = body.target.as_deref().map(|name| find_member(view, name)).transpose()?;
     let target = choose_target(request, &survey, &region, group, requested)?;
     let outcome = if request.options.dry_run {
@@ -90,13 +89,14 @@ fn choose_target(
     requested: Option<NodeId>,
 ) -> Result<NodeId, ApiError> {
     let state = &survey.view.cluster_state;
+    let title = survey.title(group);
     let conflict = |detail: String| ApiError::new(ApiErrorKind::Conflict, detail);
     let refused = |refusal: Refusal| refusal_error(request, &refusal);
     if let Some(ship) = survey.other_ship(group) {
-        return Err(conflict(format!("the region {region} is on the ship {ship}; run the command on one of its voters")));
+        return Err(conflict(format!("{title} is on the ship {ship}; run the command on one of its voters")));
     }
     let Some((health, leader)) = survey.health(group).and_then(|health| Some((health, health.leader()?))) else {
-        let detail = format!("no leader of the region {region} answers; check `hivemind region show {region}`");
+        let detail = format!("no leader of {title} answers; check `hivemind region show {region}`");
         return Err(ApiError::new(ApiErrorKind::NoQuorum, detail).retry_after(1));
     };
     let hosts = health.hosts();
@@ -112,7 +112,7 @@ fn choose_target(
         Some(node) if node == leader => return Err(refused(Refusal::AlreadyLeader { node })),
         Some(node) if !hosts.contains(&node) => {
             return Err(conflict(format!(
-                "that host does not vote in the region {region}; `hivemind region show {region}` lists its voters"
+                "that host does not vote in {title}; `hivemind region show {region}` lists its voters"
             )));
         }
         Some(node) if !ready.contains(&node) => return Err(refused(Refusal::NotCaughtUp { node })),
@@ -125,7 +125,7 @@ fn choose_target(
     };
     match preferred.filter(|site| state.site_of(target) != Some(*site)) {
         Some(site) => Err(conflict(format!(
-            "the region {region} prefers the site {site}, so its leader would return there; first run `hivemind leader prefer --region {region} --any-site`"
+            "{title} prefers the site {site}, so its leader would return there; first run `hivemind leader prefer --region {region} --any-site`"
         ))),
         None => Ok(target),
     }

@@ -1,12 +1,11 @@
-//! Lists, creates and deletes regions.
+//! Lists, creates and deletes regions and state machines.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionReport, RegionReports, WithProgress};
+use hivemind_api::model::{ApiErrorKind, GroupReports, Region, RegionHost, RegionOptions, RegionReport, WithProgress};
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -28,23 +27,23 @@ const DEFAULT_VOTERS: u8 = 3;
 pub(super) const REGION_NAME: Parameter = Parameter::in_path("region", "The name of a region.", &[Rule::Pattern(REGION_PATTERN)]);
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<RegionReports>("/api/v1/regions", "listRegions", "The regions, sorted by name")
+    Operation::read::<GroupReports>("/api/v1/regions", "listRegions", "The regions and the state machines, sorted by name")
         .handled_by(|request| Box::pin(regions(request))),
     Operation::read::<WithProgress<RegionReport>>(
         "/api/v1/regions/{region}",
         "getRegion",
-        "One region, and the hosts that take part in it",
+        "One region or state machine, and the hosts that take part in it",
     )
     .path_parameters(&[REGION_NAME])
     .problems(LOOKUP_PROBLEMS)
     .handled_by(|request| Box::pin(region(request))),
-    Operation::voter_change::<Region>("/api/v1/regions/{region}", "createRegion", "Create a region")
+    Operation::voter_change::<Region>("/api/v1/regions/{region}", "createRegion", "Create a region or state machine")
         .method(Method::Put)
         .path_parameters(&[REGION_NAME])
         .parameters(&[])
-        .optional_json::<RegionBody>()
+        .optional_json::<RegionOptions>()
         .handled_by(|request| Box::pin(create_region(request))),
-    Operation::voter_change::<Region>("/api/v1/regions/{region}", "deleteRegion", "Delete a region with all its records")
+    Operation::voter_change::<Region>("/api/v1/regions/{region}", "deleteRegion", "Delete a region or state machine with all its data")
         .method(Method::Delete)
         .path_parameters(&[REGION_NAME])
         .parameters(&[])
@@ -53,30 +52,43 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
     let survey = Survey::run(request).await?;
-    let mut regions: Vec<_> = survey.view.cluster_state.regions().iter().map(|(group, region)| report(&survey, *group, region)).collect();
-    regions.push(global_report(request, &survey).await);
-    regions.sort_by(|one, other| one.region.name.cmp(&other.region.name));
-    request.respond(&survey.view, &RegionReports { regions })
+    let mut list = GroupReports::default();
+    for &group in survey.names.keys() {
+        // Clients ask each of the regions for its streams.
+        let part = if group.has_records() { &mut list.regions } else { &mut list.state_machines };
+        part.push(report(request, &survey, group).await);
+    }
+    for part in [&mut list.regions, &mut list.state_machines] {
+        part.sort_by(|one, other| one.region.name.cmp(&other.region.name));
+    }
+    request.respond(&survey.view, &list)
 }
 
 async fn region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, survey) = (region_name(request)?, Survey::run(request).await?);
-    let report = match find(request, &survey.view, &name) {
-        _ if name.is_global() => global_report(request, &survey).await,
-        found => found.map(|(group, region)| report(&survey, group, region))?,
-    };
+    let group = survey.find(request, &name)?;
+    let report = report(request, &survey, group).await;
     let progress = survey.progress().into_iter().filter(|copy| copy.region == name.as_str());
     let placements = survey.placements().into_iter().filter(|placement| placement.region.as_deref() == Some(name.as_str()));
     let mut shown = WithProgress::new(report, progress.collect(), placements.collect());
     shown.comparisons = survey.comparisons();
     shown.comparisons.retain(|comparison| comparison.region.as_deref() == Some(name.as_str()));
+    if group.is_state_machine() {
+        shown.state_machines = survey.state_machines();
+        shown.state_machines.retain(|machine| machine.name == name.as_str());
+    }
     request.respond(&survey.view, &shown)
 }
 
 async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {
-    let (name, body) = (region_name(request)?, request.body::<RegionBody>()?);
-    let view =
-        propose(request, ControlOperation::CreateRegion { name: name.clone(), voters: body.voters.unwrap_or(DEFAULT_VOTERS) }).await?;
+    let name = region_name(request)?;
+    let body: RegionOptions = request.body()?;
+    let voters = body.voters.unwrap_or(DEFAULT_VOTERS);
+    let operation = match body.state_machine {
+        true => ControlOperation::CreateStateMachine { name: name.clone(), voters },
+        false => ControlOperation::CreateRegion { name: name.clone(), voters },
+    };
+    let view = propose(request, operation).await?;
     tracing::info!(region = %name, "created a region over HTTP");
     let region = created_region(&view, find(request, &view, &name)?.1);
     request.respond(&view, &region)
@@ -113,21 +125,23 @@ pub(super) fn created_region(view: &View, region: &RegionInfo) -> Region {
 }
 
 fn with_voters(view: &View, region: &RegionInfo, is_voter: impl Fn(NodeId) -> bool) -> Region {
-    let role = region.name.role();
-    let taking_part = view.members().filter(|member| member.performs(role.as_str())).map(|member| member.node);
+    let taking_part = view.members().map(|member| member.node).filter(|node| view.cluster_state.takes_part(*node, &region.name));
     let hosts = taking_part.chain(region.voters.iter().copied()).map(|node| (node, is_voter(node))).collect();
     to_model(view, region.name.as_str(), region.size.into(), region.has_started, hosts)
 }
 
-fn report(survey: &Survey, group: GroupId, region: &RegionInfo) -> RegionReport {
-    let is_voter = |node| region.has_started && survey.is_voter(group, node);
-    RegionReport { region: with_voters(&survey.view, region, is_voter), group: survey.group(group) }
-}
-
-async fn global_report(request: &RequestContext, survey: &Survey) -> RegionReport {
-    let voters = survey.view.cluster_state.voters().map(|node| (node, survey.is_voter(GLOBAL, node))).collect();
-    let size = request.app.handle.query(|machine| machine.settings().control.voters).await.unwrap_or_default();
-    RegionReport { region: to_model(&survey.view, RegionName::GLOBAL, size as u64, true, voters), group: survey.group(GLOBAL) }
+async fn report(request: &RequestContext, survey: &Survey, group: GroupId) -> RegionReport {
+    let view = &*survey.view;
+    let region = match view.cluster_state.regions().get(&group) {
+        Some(region) => with_voters(view, region, |node| region.has_started && survey.is_voter(group, node)),
+        // It has the voters of the cluster.
+        None => {
+            let voters = view.cluster_state.voters().map(|node| (node, survey.is_voter(group, node))).collect();
+            let size = request.app.handle.query(|machine| machine.settings().control.voters).await.unwrap_or_default();
+            to_model(view, &survey.names[&group], size as u64, true, voters)
+        }
+    };
+    RegionReport { region, group: survey.group(group) }
 }
 
 fn to_model(view: &View, name: &str, size: u64, ready: bool, hosts: BTreeMap<NodeId, bool>) -> Region {

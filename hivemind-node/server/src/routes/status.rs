@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use axum::response::Response;
-use hivemind_api::model::{Certificate, Condition, Located, MemberRef, Phase, Role, Status, TableCopy};
+use hivemind_api::model::{Certificate, Condition, Located, MemberRef, Phase, Role, Status, StatusReport, TableCopy};
 use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
 use hivemind_core::{machine, view};
@@ -18,7 +18,7 @@ use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 use crate::response;
 
-pub(super) const ROUTES: &[Route] = &[Operation::read::<Located<Status>>("/api/v1/status", "getStatus", "The status of the node")
+pub(super) const ROUTES: &[Route] = &[Operation::read::<StatusReport>("/api/v1/status", "getStatus", "The status of the node")
     .handled_by(|request| Box::pin(status(request)))];
 
 /// Also works before the node is a member.
@@ -61,11 +61,19 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
     // Only the role `host` publishes the labels, but each node knows its own.
     let mut own = hivemind_sections::catalog::HostServices::default();
     own.labels = app.handle.labels();
-    let response = response::json(&Located::new(body, site, is_cut_off).with_labels(own.label_values()));
+    let mut report = StatusReport::from(Located::new(body, site, is_cut_off).with_labels(own.label_values()));
+    report.state_machines = view.as_deref().map(own_state_machines).unwrap_or_default();
+    let response = response::json(&report);
     Ok(match view {
         Some(view) => response::with_view_headers(app, &view, response),
         None => response,
     })
+}
+
+fn own_state_machines(view: &view::View) -> Vec<String> {
+    let state = &view.cluster_state;
+    let all = state.regions().iter().filter(|(group, _)| group.is_state_machine()).map(|(_, info)| info);
+    all.filter(|info| info.has_member(view.node) || state.takes_part(view.node, &info.name)).map(|info| info.name.to_string()).collect()
 }
 
 pub(super) fn milliseconds(time: Duration) -> u64 {

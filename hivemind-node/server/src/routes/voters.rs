@@ -67,6 +67,7 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
     let list = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(view, leader)), term: machine.term };
     let mut shown = WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress(), survey.placements());
     shown.comparisons = survey.comparisons();
+    shown.state_machines = survey.state_machines();
     request.respond(view, &shown)
 }
 

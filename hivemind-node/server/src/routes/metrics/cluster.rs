@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::{MemberState, VoterGroup};
+use hivemind_api::model::{MemberState, StateMachineReport, VoterGroup};
 use hivemind_core::ids::NodeId;
 use hivemind_core::problem::{MemberProblem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::feature::HOSTS_2;
+use hivemind_core::wire::region::RegionName;
 
 use super::regions::RegionList;
 use super::sources::{ClusterFigures, region_voters, seems_to_run};
 use super::text::{MetricsText, labels};
 use super::{sites, system};
 use crate::conversions::state;
+use crate::inquiry::GroupFigures;
 use crate::member_figures::{Limited, Ranked, ServiceFigures};
 
 #[derive(Clone)]
@@ -44,6 +46,7 @@ pub(super) fn write(text: &mut MetricsText, cluster: &ClusterFigures, last_backu
     }
     if let Some(groups) = &cluster.groups {
         write_groups(text, view, groups);
+        write_versions(text, &groups.state_machines);
     }
     let regions = RegionList::new(cluster.regions());
     regions.write(text);
@@ -82,7 +85,8 @@ fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &Reg
         ("consumers", regions.may_omit_backlog()),
     ];
     let parts = parts.map(|(part, is_unknown)| (labels(&[("part", part)]), u8::from(is_unknown)));
-    let of_regions = voters.keys().map(|name| (labels(&[("part", "region"), ("region", name)]), u8::from(!regions.has(name))));
+    let with_records = voters.keys().filter(|name| !RegionName::new(name).is_ok_and(|name| view.cluster_state.is_state_machine(&name)));
+    let of_regions = with_records.map(|name| (labels(&[("part", "region"), ("region", name)]), u8::from(!regions.has(name))));
     text.gauges(
         "hivemind_unknown",
         "1 if the voter cannot find out this part of the cluster's metrics.",
@@ -128,16 +132,35 @@ fn write_problems(text: &mut MetricsText, problems: &[MemberProblem]) {
     text.gauges("hivemind_host_problems", "Lasting problems of each host that reports any, by kind.", by_host);
 }
 
-fn write_groups(text: &mut MetricsText, view: &View, groups: &[VoterGroup]) {
-    let started = region_voters(view);
-    let samples = |value: fn(&VoterGroup) -> u64| {
-        let groups = groups.iter().filter(|group| group.region.as_deref().is_none_or(|name| started.contains_key(name)));
-        // The name of a region has no space.
-        groups.map(move |group| (labels(&[("group", group.region.as_deref().unwrap_or("control plane"))]), value(group)))
+fn write_versions(text: &mut MetricsText, machines: &[StateMachineReport]) {
+    let mut gauge = |name, help, value: fn(&StateMachineReport) -> Option<u32>| {
+        text.gauges(name, help, machines.iter().filter_map(|machine| Some((labels(&[("group", &machine.name)]), value(machine)?))));
     };
+    gauge("hivemind_state_machine_version", "The version with which a state machine applies commands.", |machine| machine.version);
+    gauge("hivemind_state_machine_newest_version", "The highest version that one of its programs supports.", |machine| machine.newest_version);
+}
+
+/// The name of a region has no space.
+fn label_of(group: &VoterGroup) -> &str {
+    group.region.as_deref().unwrap_or("control plane")
+}
+
+fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
+    let waiting: Vec<&str> = view.cluster_state.regions().values().filter(|region| !region.has_started).map(|region| region.name.as_str()).collect();
+    let started: Vec<&VoterGroup> = figures.groups.iter().filter(|group| !waiting.contains(&label_of(group))).collect();
+    let contents = started.iter().map(|group| {
+        let content = match &group.region {
+            None => "membership",
+            Some(name) if figures.state_machines.iter().any(|machine| machine.name == *name) => "state machine",
+            Some(_) => "records",
+        };
+        (labels(&[("group", label_of(group)), ("content", content)]), 1)
+    });
+    text.gauges("hivemind_group_info", "What a group keeps: the membership, records, or a state machine.", contents);
+    let samples = |value: fn(&VoterGroup) -> u64| started.iter().map(move |group| (labels(&[("group", label_of(group))]), value(group)));
     text.gauges(
         "hivemind_group_has_quorum",
-        "1 if the control plane, or a region, has a leader with a majority.",
+        "1 if the control plane, a region or a state machine has a leader with a majority.",
         samples(|group| group.has_quorum.into()),
     );
     text.gauges(

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, header};
-use hivemind_api::model::{MemberState, VoterGroup};
+use hivemind_api::model::MemberState;
 use hivemind_core::ids::{NodeId, PublicKey};
 use hivemind_core::problem::MemberProblem;
 use hivemind_core::view::View;
@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use crate::app_state::AppState;
 use crate::conversions::state;
 use crate::forwarding::{exchange, experts};
-use crate::inquiry::Inquiry;
+use crate::inquiry::{GroupFigures, Inquiry};
 use crate::member_figures::{Limited, MemberFigures, PATH, RegionFigures, ServiceFigures};
 use crate::operation::Expert;
 use crate::routes::fault_tolerance::Survey;
@@ -64,7 +64,7 @@ pub(super) fn seems_to_run(view: &View, node: NodeId) -> bool {
     view.member(node).is_some() && matches!(state(view, node), MemberState::Reachable | MemberState::Unknown)
 }
 
-/// The voters of each region that has started, by its name. The regions on ships have their metrics aboard.
+/// The voters of each region and state machine that has started, by its name. The regions on ships have their metrics aboard.
 pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
     let created =
         view.cluster_state.regions().values().filter(|region| region.has_started && view.cluster_state.reaches_region(view.node, region));
@@ -76,7 +76,7 @@ pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
 pub(super) struct ClusterFigures {
     pub(super) view: Arc<View>,
     pub(super) ephemeral_hosts: Option<OrdMap<PublicKey, Duration>>,
-    pub(super) groups: Option<Arc<Vec<VoterGroup>>>,
+    pub(super) groups: Option<Arc<GroupFigures>>,
     pub(super) problems: Option<Arc<(Vec<MemberProblem>, bool)>>,
     /// This node, and then the members that have answered.
     pub(super) members: Vec<(NodeId, Arc<MemberFigures>)>,
@@ -85,7 +85,9 @@ pub(super) struct ClusterFigures {
 impl ClusterFigures {
     /// All questions run at the same time, so this waits for at most a second.
     pub(super) async fn collect(app: &Arc<AppState>, view: Arc<View>) -> Self {
-        start(app, &app.inquiries.groups, |app| async move { Some(Survey::of_node(&app).await.ok()?.groups()) });
+        start(app, &app.inquiries.groups, |app| async move {
+ let survey = Survey::of_node(&app).await.ok()?;
+ Some(GroupFigures { groups: survey.groups(), state_machines: survey.state_machines() }) });
         start(app, &app.inquiries.problems, |app| async move { app.handle.problems().await });
         let asked = choose_members(app, &view);
         for (&node, inquiry) in &asked {
