@@ -136,6 +136,7 @@ fn a_copy_that_keeps_differing_stops_and_none_is_deleted() {
         assert_eq!(has_stopped, count >= 8, "{count}");
         if has_stopped {
             assert!(put(&mut net, "v3"), "the other voters continue");
+            assert_eq!(net.survey("v1")[&GLOBAL].tolerated_failures(), 0, "a stopped copy is a failed one");
             net.kill("v3");
             net.restart("v3");
             net.run(seconds(20));

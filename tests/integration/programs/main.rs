@@ -23,6 +23,7 @@ mod first_answers;
 mod fleets;
 mod forwarding;
 mod grants;
+mod group_health;
 mod health_checks;
 mod host_file_check;
 mod host_files;

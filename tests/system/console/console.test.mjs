@@ -427,6 +427,18 @@ const isGrey = (place) =>
     [...document.querySelectorAll("main *")].some((one) => one.contains(element) && getComputedStyle(one).filter !== "none"),
   );
 
+story("a state machine is listed with its kind and its version", "#/keys", async (page) => {
+  await tool("region", "create", "ledger", "--state-machine");
+  // No host of lite runs a program, so the versions are invented.
+  const voters = await send("GET", "api/v1/voters");
+  Object.assign(voters.state_machines[0], { version: 1, newest_version: 2, held_back_by: ["db1"] });
+  await page.route("**/voters", (route) => route.fulfill({ json: voters }));
+  await visit(page, "overview");
+  await see(row(page, "state machine ledger"), "no quorum");
+  await see(page.getByRole("region", { name: "State machines" }), "2 waits for a newer program on db1");
+  await tool("region", "delete", "ledger", "--yes");
+});
+
 story("a lost quorum and a lost connection are shown, and problems and the timeline go on", "#/keys?name=settings/colour", async (page) => {
   await see(page, "+ blue");
   cluster.type("kill voter2\nkill voter3");

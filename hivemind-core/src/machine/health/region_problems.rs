@@ -32,9 +32,7 @@ fn lost_majority(state: &ClusterState, region: &RegionName, failed: &[NodeId]) -
     // Evicted voters cannot return.
     let start = if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
     let effect = if state.is_state_machine(region) { "does not answer" } else { "cannot be written and has only stale reads" };
-    format!(
-        "{title} {effect}, because it has lost the majority of its voters; {start}{recovery}"
-    )
+    format!("{title} {effect}, because it has lost the majority of its voters; {start}{recovery}")
 }
 
 /// The site in which a majority of the voters is cut off.

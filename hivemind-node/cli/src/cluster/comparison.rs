@@ -105,7 +105,8 @@ pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Prin
         keep_intact(&mut report, &checked.intact);
         // A choice accepts these results, although the voters may not have applied that yet.
         if report.trusted.is_none() {
- rewritten = checked.rewritten; }
+            rewritten = checked.rewritten;
+        }
     }
     // A region also follows a majority that happens to agree with the operator.
     let is_followed = !group.is_state_machine || report.trusted == body.trust;
@@ -138,7 +139,8 @@ fn keep_intact(report: &mut ComparisonReport, intact: &[String]) {
 
 /// Whether a comparison has found the same again, without the choice. It has begun before the choice arrived, or under a new leader.
 fn has_missed_choice(report: &ComparisonReport, body: &CompareBody, before: &CopyComparison) -> bool {
-    report.trusted.is_none() && body.trust.as_ref().is_some_and(|host| !report.unchecked.contains(host))
+    report.trusted.is_none()
+        && body.trust.as_ref().is_some_and(|host| !report.unchecked.contains(host))
         && before.last.as_ref().is_some_and(|seen| seen.result == report.result && seen.differing == report.differing)
 }
 
@@ -183,7 +185,10 @@ fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), Cl
 }
 
 fn describe_rewrite(hosts: &[String]) -> String {
-    format!("the program on {} has applied earlier commands again, with other results; `hivemind problems` says what to do", hosts.join(", "))
+    format!(
+        "the program on {} has applied earlier commands again, with other results; `hivemind problems` says what to do",
+        hosts.join(", ")
+    )
 }
 
 fn describe_finding(compared: &Compared<'_>, report: &ComparisonReport) -> String {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::model::{
-    ActionBody, ActionResult, CanStop, MemberRef, Placement, StateMachineReport, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport, VotingStatus,
-    WithProgress,
+    ActionBody, ActionResult, CanStop, MemberRef, Placement, StateMachineReport, Voter, VoterCopyState, VoterGroup, VoterOverride,
+    VoterReport, VotingStatus, WithProgress,
 };
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;

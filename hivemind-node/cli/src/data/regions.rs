@@ -144,18 +144,21 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
     let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
-    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, placements, comparisons, state_machines, .. }| {
-        let row = |host: &RegionHost| {
-            let voter = if host.voter { "yes" } else { "no" };
-            vec![member_name(&host.member), voter.to_owned(), printer.state(host.state)]
-        };
-        let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
-        let mut group = format!("\n{}", describe_groups(group.as_slice(), placements, state_machines));
-        if has_several_copies {
-            group.extend(comparisons.iter().map(|comparison| describe_comparison(comparison, state_machines)));
-        }
-        table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress, state_machines)
-    })?;
+    printer.data(
+        &found,
+        |WithProgress { report: RegionReport { region, group }, progress, placements, comparisons, state_machines, .. }| {
+            let row = |host: &RegionHost| {
+                let voter = if host.voter { "yes" } else { "no" };
+                vec![member_name(&host.member), voter.to_owned(), printer.state(host.state)]
+            };
+            let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
+            let mut group = format!("\n{}", describe_groups(group.as_slice(), placements, state_machines));
+            if has_several_copies {
+                group.extend(comparisons.iter().map(|comparison| describe_comparison(comparison, state_machines)));
+            }
+            table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress, state_machines)
+        },
+    )?;
     note_missing_hosts(&found, printer);
     Ok(())
 }
@@ -212,7 +215,10 @@ async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: bool, print
         // A region without a majority does not answer, but can be deleted. A state machine has no streams.
         let streams: Option<Streams> = client.get(&routes::streams().in_region(name.as_str())).await.ok();
         let records = streams.map(|streams| format!("{} records", streams.streams.iter().map(|stream| stream.records).sum::<u64>()));
-        printer.note(&format!("this deletes {title} with {}, and its copies that are set aside", records.as_deref().unwrap_or("all its data")));
+        printer.note(&format!(
+            "this deletes {title} with {}, and its copies that are set aside",
+            records.as_deref().unwrap_or("all its data")
+        ));
     }
     confirm(is_confirmed, printer)?;
     let deleted: Region = client.write_once(routes::region(name).delete().json(&RegionBody::default())).await?;

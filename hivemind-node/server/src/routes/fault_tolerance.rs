@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement, SiteVoters, StateMachineReport, VoterCopy,
-    VoterCopyState, VoterGroup,
+    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement, SiteVoters, StateMachineReport,
+    VoterCopy, VoterCopyState, VoterGroup,
 };
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
@@ -139,7 +139,8 @@ impl Survey {
         let Some(health) = self.health(group) else { return report };
         // The leader knows the programs of the others.
         let answers = surveyed_comparisons(health).iter().filter_map(|(node, status)| Some((*node, status.version.as_ref()?)));
-        if let Some((_, version)) = answers.max_by_key(|(node, version)| (version.current, health.leader() == Some(*node), version.newest)) {
+        if let Some((_, version)) = answers.max_by_key(|(node, version)| (version.current, health.leader() == Some(*node), version.newest))
+        {
             report.version = Some(version.current);
             report.newest_version = Some(version.newest);
             report.held_back_by = version.held_back_by.iter().map(|node| self.name_of(*node)).collect();

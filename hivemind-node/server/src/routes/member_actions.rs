@@ -112,7 +112,8 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
             if matches!(action, Action::Leave | Action::Evict)
                 && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node))
             {
-                detail += ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
+                detail +=
+                    ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
             }
             Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
         }

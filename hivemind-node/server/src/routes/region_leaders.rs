@@ -111,9 +111,7 @@ fn choose_target(
     let target = match requested {
         Some(node) if node == leader => return Err(refused(Refusal::AlreadyLeader { node })),
         Some(node) if !hosts.contains(&node) => {
-            return Err(conflict(format!(
-                "that host does not vote in {title}; `hivemind region show {region}` lists its voters"
-            )));
+            return Err(conflict(format!("that host does not vote in {title}; `hivemind region show {region}` lists its voters")));
         }
         Some(node) if !ready.contains(&node) => return Err(refused(Refusal::NotCaughtUp { node })),
         Some(node) => node,

@@ -203,7 +203,9 @@ impl<'a> EventQueue<'a> {
             let reason = format!("it needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why");
             return Err(ClientError::QueueUnusable { reason });
         }
-        if let Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. } | ClientError::OnOtherShip { .. })) = group_of(self.node, client.region()) {
+        if let Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. } | ClientError::OnOtherShip { .. })) =
+            group_of(self.node, client.region())
+        {
             return Err(error);
         }
         let now = self.node.wall_time();

@@ -88,7 +88,9 @@ impl Sender {
         }
         match self.write(&entries).await {
             Ok(count) => self.confirm(entries, count).await,
-            Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. })) => self.queue.run(move |store| store.refuse(&entries, &error.to_string())).await,
+            Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. })) => {
+                self.queue.run(move |store| store.refuse(&entries, &error.to_string())).await
+            }
             Err(ClientError::Refused(error)) if !error.is_about_lost_records() => {
                 entries.truncate(entries.chunk_by(share_command).next().map_or(0, <[Entry]>::len));
                 self.handle_refusal(entries, error.into()).await

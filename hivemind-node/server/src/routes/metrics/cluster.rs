@@ -137,7 +137,9 @@ fn write_versions(text: &mut MetricsText, machines: &[StateMachineReport]) {
         text.gauges(name, help, machines.iter().filter_map(|machine| Some((labels(&[("group", &machine.name)]), value(machine)?))));
     };
     gauge("hivemind_state_machine_version", "The version with which a state machine applies commands.", |machine| machine.version);
-    gauge("hivemind_state_machine_newest_version", "The highest version that one of its programs supports.", |machine| machine.newest_version);
+    gauge("hivemind_state_machine_newest_version", "The highest version that one of its programs supports.", |machine| {
+        machine.newest_version
+    });
 }
 
 /// The name of a region has no space.
@@ -146,7 +148,8 @@ fn label_of(group: &VoterGroup) -> &str {
 }
 
 fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
-    let waiting: Vec<&str> = view.cluster_state.regions().values().filter(|region| !region.has_started).map(|region| region.name.as_str()).collect();
+    let waiting: Vec<&str> =
+        view.cluster_state.regions().values().filter(|region| !region.has_started).map(|region| region.name.as_str()).collect();
     let started: Vec<&VoterGroup> = figures.groups.iter().filter(|group| !waiting.contains(&label_of(group))).collect();
     let contents = started.iter().map(|group| {
         let content = match &group.region {

@@ -86,8 +86,9 @@ impl ClusterFigures {
     /// All questions run at the same time, so this waits for at most a second.
     pub(super) async fn collect(app: &Arc<AppState>, view: Arc<View>) -> Self {
         start(app, &app.inquiries.groups, |app| async move {
- let survey = Survey::of_node(&app).await.ok()?;
- Some(GroupFigures { groups: survey.groups(), state_machines: survey.state_machines() }) });
+            let survey = Survey::of_node(&app).await.ok()?;
+            Some(GroupFigures { groups: survey.groups(), state_machines: survey.state_machines() })
+        });
         start(app, &app.inquiries.problems, |app| async move { app.handle.problems().await });
         let asked = choose_members(app, &view);
         for (&node, inquiry) in &asked {

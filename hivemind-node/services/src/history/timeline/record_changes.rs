@@ -59,7 +59,8 @@ impl RecordChanges {
     /// The regions that can have selected entries.
     fn regions(&self) -> Vec<String> {
         let view = self.node.view();
-        let created = view.iter().flat_map(|view| view.cluster_state.record_regions().map(|(_, region)| region)).filter(|region| region.has_started);
+        let created =
+            view.iter().flat_map(|view| view.cluster_state.record_regions().map(|(_, region)| region)).filter(|region| region.has_started);
         let all = [RegionName::GLOBAL].into_iter().chain(created.map(|region| region.name.as_str()));
         all.filter(|_| matches!(self.selection.kind.as_str(), "" | "key" | "registry" | "run")).map(str::to_owned).collect()
     }
