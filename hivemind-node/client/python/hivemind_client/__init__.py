@@ -1,17 +1,35 @@
-"""Keys, locks, streams and services of a hivemind cluster. Start at `Client`."""
+"""Keys, locks, streams and services of a hivemind cluster. Start at `Client`, or at `AsyncClient` for asyncio."""
 
-from ._client import Client
-from ._errors import Conflict, Denied, Error, LockHeld, LockLost, LostRecords, NotFound, OutcomeUnknown, TooLarge, Unavailable, Unreachable
-from ._lock import Lock
+from ._async_client import AsyncClient, AsyncLock, AsyncRegistration, AsyncTransaction
+from ._client import Client, Lock, Registration, Transaction
+from ._errors import (
+    Closed,
+    Conflict,
+    Denied,
+    Error,
+    LockHeld,
+    LockLost,
+    LostRecords,
+    NotFound,
+    OutcomeUnknown,
+    TooLarge,
+    Unavailable,
+    Unreachable,
+)
 from ._records import Record
-from ._registration import Registration
-from ._transaction import Transaction
+from ._services import Instance
 
 __all__ = [
+    "AsyncClient",
+    "AsyncLock",
+    "AsyncRegistration",
+    "AsyncTransaction",
     "Client",
+    "Closed",
     "Conflict",
     "Denied",
     "Error",
+    "Instance",
     "Lock",
     "LockHeld",
     "LockLost",

@@ -1,56 +1,78 @@
-"""The client of one region."""
+"""The blocking client. It only forwards to the coroutines that it shares with `AsyncClient`; see `_runtime.py`."""
 
-import codecs
+import contextlib
 import inspect
 import math
-import os
-import re
-import socket
-import ssl
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from pathlib import Path
 from typing import NoReturn, Self
 
-from ._connection import Connection, Request, duration, segment
-from ._errors import NotFound
-from ._lock import Contender, Lock, hold
-from ._records import Record, bytes_of, record_of
-from ._registration import Registration
-from ._transaction import Transaction
-from ._watch import Keys
-from ._worker import NOT_PLAIN, Worker
+from ._base_client import BaseClient
+from ._blocking_runtime import BlockingRuntime, run
+from ._lock import BaseLock
+from ._records import Record
+from ._registration import BaseRegistration
+from ._services import Instance
+from ._transaction import BaseTransaction
+from ._worker import NOT_PLAIN
 
 
-class Client:
+class Lock(BaseLock):
+    """A lock that this program has.
+
+    It counts as lost when three quarters of its lifetime have passed since the last confirmed renewal was sent. A program can be paused
+    right after it has checked that. Only fencing protects then: use `check_lock` in each transaction. Other storage must refuse all tokens
+    below the highest one that it has seen.
+    """
+
+    def wait_until_lost(self, timeout: float = math.inf) -> bool:
+        """Waits for at most `timeout` seconds. Returns whether the work must stop, because the lock is lost or the client is closing."""
+        return run(self._lease.wait_until_lost(timeout))
+
+
+class Registration(BaseRegistration):
+    """A registered instance. A thread renews it, and registers it again after an outage. Leaving a `with` block ends it."""
+
+    def end(self) -> None:
+        """Removes the instance. In a forked child, it does nothing."""
+        run(self._entry.end())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.end()
+
+
+class Transaction(BaseTransaction):
+    """Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is written."""
+
+    def commit(self) -> list[Record]:
+        """Runs the steps, and returns their keys, except deleted and missing ones. Only `get` and `list` return values.
+
+        If a step fails, it raises `Conflict` with its key, or `LockLost` for `check_lock`.
+        """
+        return run(self._commit())
+
+
+class Client(BaseClient):
     """A client of one region. Threads and forked processes can share it. All times are in seconds.
 
     `endpoints` are URLs of nodes, or the path of the daemon's socket. If one does not answer within `timeout`, the client uses the next.
     It repeats a change whose answer is lost, and that has its effect at most once. `ca_file` has what `hivemind ca` prints.
     """
 
-    def __init__(
-        self,
-        endpoints: str | Sequence[str] = "http://127.0.0.1:6553",
-        *,
-        credential: str | None = None,
-        credential_file: str | os.PathLike[str] | None = None,
-        ca_file: str | os.PathLike[str] | None = None,
-        region: str = "global",
-        table: str = "kv",
-        timeout: float = 15,
-    ) -> None:
-        if credential is None and credential_file is not None:
-            credential = _read_text(credential_file)
-        secret = None if credential is None else _secret_in(credential)
-        tls = ssl.create_default_context(cadata=None if ca_file is None else _read_text(ca_file))
-        self._connection = Connection([endpoints] if isinstance(endpoints, str) else endpoints, secret, tls, timeout)
-        self._region = None if region == "global" else region
-        self._table = table
+    _runtime = BlockingRuntime()
 
-    def close(self) -> None:
-        """Closes the connections. Locks and registrations are not renewed any more."""
-        self._connection.close()
+    def close(self, *, wait: float = 15) -> None:
+        """Stops in order. Any thread can call it, and so can a signal handler.
+
+        Workers finish and settle their record. Each lock tells its block to stop, and is released when that has ended. Whatever waits
+        raises `Closed`. After all work, the client removes its instances and closes its connections.
+
+        It waits for the work of other threads for at most `wait`. It returns at once if its own thread is in the middle of such work.
+        """
+        run(self._calls.connection.lifecycle.close(wait))
 
     def __enter__(self) -> Self:
         return self
@@ -60,44 +82,32 @@ class Client:
 
     def get(self, key: str) -> Record | None:
         """The newest record of a key, or `None` if it does not exist."""
-        # Unlike the route of one key, this tells a missing key from a missing table.
-        request = Request("GET", "/api/v1/kv", {"region": self._region, "table": self._table, "filter": key, "limit": 1})
-        found = self._connection.send(request).json()["records"]
-        return record_of(found[0]) if found and found[0]["subject"] == key else None
+        return run(self._calls.get(key))
 
     def put(self, key: str, value: str | bytes, *, ttl: float | None = None) -> int:
         """Sets a key, and returns its revision. After `ttl`, the key is deleted."""
-        lifetime = None if ttl is None else duration(ttl)
-        request = Request(
-            "PUT", f"/api/v1/kv/{segment(key)}", {"region": self._region, "table": self._table, "ttl": lifetime}, bytes_of(value)
-        )
-        return int(self._connection.change(request).json()["revision"])
+        return run(self._calls.put(key, value, ttl))
 
     def delete(self, key: str) -> bool:
         """Deletes a key. Returns whether it existed."""
-        body = {"records": [{"subject": key, "deleted": True}]}
-        try:
-            self._connection.change(Request("POST", f"/api/v1/streams/{segment(self._table)}/records", {"region": self._region}, body))
-        except NotFound as error:
-            if error.revision is None:
-                raise
-            return False
-        return True
+        return run(self._calls.delete(key))
 
     def list(self, prefix: str = "") -> Sequence[Record]:
         """The keys with a prefix that this client may read, sorted."""
-        return Keys(self._connection, self._region, self._table, prefix).read()[0]
+        return run(self._calls.list_keys(prefix))
 
     def watch(self, prefix: str = "") -> Iterator[Record]:
         """The keys with a prefix, and then each change. It continues after a failure, and misses no change.
 
         If the table has dropped changes meanwhile, the differences follow instead, and the first has `follows_gap`.
         """
-        return Keys(self._connection, self._region, self._table, prefix).watch()
+        watch = self._calls.watch(prefix)
+        while True:
+            yield run(watch.next())
 
     def transaction(self) -> Transaction:
         """Begins a transaction: `client.transaction().check("a", 17).put("a", "2").commit()`."""
-        return Transaction(self._connection, Request("POST", "/api/v1/transactions", {"region": self._region, "table": self._table}))
+        return Transaction(self._calls)
 
     def lock(self, name: str, *, ttl: float = 15, wait: float = math.inf, holder: str | None = None) -> AbstractContextManager[Lock]:
         """For a `with` block: waits until this program has the lock, renews it, and releases it at the end.
@@ -105,42 +115,49 @@ class Client:
         It raises `LockHeld` after `wait`, and `LockLost` at the end of a block that has lost the lock. If this program fails, another
         one gets the lock after `ttl`. `holder` is the name under which others see it; the default is that of the machine.
         """
-        return hold(Contender(self._connection, self._region, name, holder or socket.gethostname(), ttl), wait)
+        return self._hold(name, ttl, wait, holder)
+
+    @contextlib.contextmanager
+    def _hold(self, name: str, ttl: float, wait: float, holder: str | None) -> Iterator[Lock]:
+        lease = self._calls.lease(name, ttl, holder)
+        try:
+            run(lease.acquire(wait))
+            yield Lock(lease)
+            lease.raise_if_lost()
+        finally:
+            run(lease.release())
 
     def register(self, service: str, instance: str, endpoint: str) -> Registration:
         """Registers an instance of a service, with a URL or an address with a port. It disappears 15 s after this program has failed.
 
         An endpoint on `localhost` is registered only at the client's first node, which must run on this machine.
         """
-        return Registration(self._connection, service, instance, endpoint)
+        return Registration(run(self._calls.register(service, instance, endpoint)))
+
+    def instances(self, service: str) -> Sequence[Instance]:
+        """The instances of a service that DNS would return, sorted by address. A credential needs the right `read`."""
+        return run(self._calls.instances(service))
 
     def append(self, stream: str, subject: str, value: str | bytes) -> int:
         """Adds a record to a stream, and returns its revision."""
-        request = Request(
-            "POST", f"/api/v1/streams/{segment(stream)}/records/{segment(subject)}", {"region": self._region}, bytes_of(value)
-        )
-        return int(self._connection.change(request).json()["revision"])
+        return run(self._calls.append(stream, subject, value))
+
+    def queue(self, stream: str, subject: str, value: str | bytes, *, idempotency_key: str | None = None) -> None:
+        """Stores an event on the disk of the client's first node, which adds it to the stream exactly once. This needs no quorum.
+
+        A second call with the same event and `idempotency_key` adds nothing, also after a crash of this program.
+        """
+        run(self._calls.queue(stream, subject, value, idempotency_key))
 
     def consume(self, stream: str, consumer: str, work: Callable[[Record], object]) -> NoReturn:
         """Calls `work` for each record of a consumer, which is created if it is missing. It outlasts failures of the cluster.
 
         Each record reaches one of the consumer's workers at least once. If `work` raises an exception, the record comes again after
         1 s, then after twice as long, and so on up to a minute, until the consumer lists it as failed.
+
+        After `close`, it finishes its record and raises `Closed`. If KeyboardInterrupt or SystemExit ends `work`, another worker gets the
+        record at once, with the same attempt.
         """
         if inspect.iscoroutinefunction(work):
             raise TypeError(NOT_PLAIN)
-        Worker(self._connection, self._region, stream, consumer).run(work)
-
-
-def _read_text(path: str | os.PathLike[str]) -> str:
-    content = Path(path).read_bytes()
-    # PowerShell saves the output of a command as UTF-16.
-    return content.decode("utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
-
-
-def _secret_in(text: str) -> str:
-    # `hivemind init` prints the recovery key on a second line.
-    lines = text.removeprefix("\ufeff").strip().splitlines()
-    if not lines or not re.fullmatch(r"[!-~]+", lines[0].strip()):
-        raise ValueError("the credential is not valid; use the line that `hivemind credential create` prints")
-    return lines[0].strip()
+        run(self._calls.consume(stream, consumer, work))

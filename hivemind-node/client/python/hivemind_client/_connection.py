@@ -7,17 +7,18 @@ import json
 import math
 import os
 import ssl
-import threading
 import time
 import uuid
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Self, TypeVar
 from urllib.parse import quote, urlsplit
 
 import httpx
 
-from ._errors import Error, OutcomeUnknown, TooLarge, Unavailable, Unreachable, error_of
+from ._errors import Error, OutcomeUnknown, TooLarge, Unavailable, Unreachable, closed_error, error_of
+from ._lifecycle import Lifecycle, Purpose, Use
+from ._runtime import Flag, Pool, Runtime
 
 T = TypeVar("T")
 
@@ -54,41 +55,29 @@ class Request:
     #: Bytes are sent as they are, and all else as JSON.
     body: object = b""
     headers: dict[str, str] = field(default_factory=dict)
+    #: How long the node may wait. Such a request must take nothing, because closing the client abandons it.
     wait: float = 0
     timeout: float | None = None
 
+    def with_key(self, key: str | None = None) -> Self:
+        """Adds an idempotency key, unless it has one. A repetition then has no effect, and gets the first answer."""
+        return replace(self, headers={"Idempotency-Key": key or uuid.uuid4().hex} | self.headers)
+
 
 class _Node:
-    def __init__(self, endpoint: str, credential: str | None, tls: ssl.SSLContext) -> None:
+    def __init__(self, endpoint: str, credential: str | None) -> None:
         self.name = endpoint
-        self._socket = endpoint if endpoint.startswith("/") else None
-        url = httpx.URL("http://localhost" if self._socket else endpoint)
+        self.socket_path = endpoint if endpoint.startswith("/") else None
+        url = httpx.URL("http://localhost" if self.socket_path else endpoint)
         if url.scheme not in ("http", "https") or not url.host:
             raise ValueError(f"{endpoint!r} is not an endpoint; write a URL such as https://eu1:6553, or the path of the daemon's socket")
         self.is_local = _is_loopback(url.host)
         if credential and url.scheme == "http" and not self.is_local:
             raise ValueError(f"{endpoint}: others could read the credential; use https, and set ca_file")
-        self._url = url
-        self._tls = tls
+        self._url = str(url).rstrip("/")
         self._headers = {"Accept": "application/json"} | ({"Authorization": f"Bearer {credential}"} if credential else {})
-        self._http = self._new_pool()
-        self._process = os.getpid()
 
-    def _new_pool(self) -> httpx.Client:
-        limits = httpx.Limits(max_connections=None, max_keepalive_connections=20)
-        transport = httpx.HTTPTransport(verify=self._tls, uds=self._socket, limits=limits)
-        # A proxy of the environment must not get the credential.
-        return httpx.Client(base_url=self._url, headers=self._headers, transport=transport, trust_env=False)
-
-    @property
-    def http(self) -> httpx.Client:
-        """The connections of this process. After a fork, it would read the answers of other processes from the inherited ones."""
-        if self._process != os.getpid():
-            self._http = self._new_pool()
-            self._process = os.getpid()
-        return self._http
-
-    def send(self, request: Request, timeout: float) -> httpx.Response:
+    async def send(self, pool: Pool, request: Request, timeout: float) -> httpx.Response:
         is_json = not isinstance(request.body, bytes)
         content = request.body if isinstance(request.body, bytes) else json.dumps(request.body).encode()
         # The node would close the connection during the upload, and the outcome would seem to be unknown.
@@ -96,20 +85,20 @@ class _Node:
             raise TooLarge(f"the request has {len(content)} bytes; the limit is {MAX_REQUEST_BYTES}", "too-large")
         query = request.query | {"wait": duration(request.wait) if request.wait else None}
         try:
-            response = self.http.request(
+            response = await pool.send(
                 request.method,
-                request.path,
+                self._url + request.path,
                 params={name: value for name, value in query.items() if value is not None},
                 content=content,
-                headers=request.headers | {"Content-Type": "application/json" if is_json else "application/octet-stream"},
+                headers=self._headers | request.headers | {"Content-Type": "application/json" if is_json else "application/octet-stream"},
                 timeout=httpx.Timeout(timeout + request.wait, connect=min(timeout, CONNECT_TIMEOUT)),
             )
         except httpx.InvalidURL as error:
             raise Error(f"a name or key is not valid: {error}", "bad-request") from error
         except (httpx.ConnectError, httpx.ConnectTimeout) as error:
-            raise Unreachable(f"{self.name}: {error}", "unavailable") from error
+            raise Unreachable(f"{self.name}: {_reason(error)}", "unavailable") from error
         except httpx.RequestError as error:
-            raise self._lost(request, str(error)) from error
+            raise self._lost(request, _reason(error)) from error
         if response.is_success:
             return response
         if problem := error_of(response):
@@ -122,6 +111,11 @@ class _Node:
         if request.method == "GET":
             return Unreachable(f"{self.name}: {reason}", "unavailable")
         return OutcomeUnknown(f"{self.name}: {reason}; the change may have been made, so read before you try again", "outcome-unknown")
+
+
+def _reason(error: httpx.RequestError) -> str:
+    """With asyncio, some errors have no text."""
+    return str(error) or type(error).__name__
 
 
 @contextlib.contextmanager
@@ -152,24 +146,35 @@ def is_on_own_machine(endpoint: str) -> bool:
 
 
 class Connection:
-    """The nodes of a client. Threads can share it."""
+    """The nodes of a client. Threads or tasks can share it."""
 
-    def __init__(self, endpoints: Sequence[str], credential: str | None, tls: ssl.SSLContext, timeout: float) -> None:
+    def __init__(self, runtime: Runtime, endpoints: Sequence[str], credential: str | None, tls: ssl.SSLContext, timeout: float) -> None:
         if not endpoints:
             raise ValueError("there is no endpoint; name at least one node")
-        self.closed = threading.Event()
+        self.runtime = runtime
         self.has_others = len(endpoints) > 1
-        self._nodes = [_Node(endpoint, credential, tls) for endpoint in endpoints]
+        self._nodes = [_Node(endpoint, credential) for endpoint in endpoints]
         self._preferred = self._nodes[0]
         self._timeout = timeout
+        self._tls = tls
+        self._by_process = {os.getpid(): Lifecycle(runtime, tls)}
         self._has_answered = False
         # Without a credential, a local client is a user of that node's host, and another node would not recognize its repetition.
         self._is_one_sender = bool(credential) or not any(node.is_local for node in self._nodes)
 
-    def close(self) -> None:
-        self.closed.set()
-        for node in self._nodes:
-            node.http.close()
+    @property
+    def lifecycle(self) -> Lifecycle:
+        """That of this process. With the connections of its parent, a forked child would read the answers of other processes."""
+        process = os.getpid()
+        if process not in self._by_process:
+            own = Lifecycle(self.runtime, self._tls)
+            if any(inherited.closed.is_set() for inherited in self._by_process.copy().values()):
+                own.closing.set()
+            self._by_process.setdefault(process, own)
+        return self._by_process[process]
+
+    def use(self, purpose: Purpose = Purpose.CALL) -> Use:
+        return Use(self.lifecycle, purpose)
 
     def first_only(self) -> Self:
         """The same connection with only the first node. Closing the original also closes it."""
@@ -179,67 +184,75 @@ class Connection:
         only._preferred = self._nodes[0]
         return only
 
-    def send_repeatable(self, request: Request) -> httpx.Response:
+    async def send_repeatable(self, request: Request) -> httpx.Response:
         """Like `send`, for a change whose repetition does no harm. After a lost answer, it tries each other node once."""
         try:
-            return self.send(request)
+            return await self.send(request)
         except OutcomeUnknown as error:
             unknown = error
         for _ in self._nodes[1:]:
             with _in_doubt():
-                return self.send(request)
+                return await self.send(request)
         raise unknown
 
-    def send(self, request: Request) -> httpx.Response:
+    async def send(self, request: Request) -> httpx.Response:
         """Sends a request to the first node that answers. A change is sent only once, unless it certainly did not arrive."""
-        return self._send_to_any(request, [])
+        return await self._send_to_any(request, [])
 
-    def change(self, request: Request, *, needs_upgrade: bool = False) -> httpx.Response:
+    async def change(self, request: Request, *, needs_upgrade: bool = False) -> httpx.Response:
         """Sends a change until its outcome is known. `needs_upgrade`: a cluster of version 0.1.1 would apply it twice."""
-        request = replace(request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex})
+        request = request.with_key()
         tried: list[_Node] = []
         try:
-            return self._send_to_any(request, tried)
+            return await self._send_to_any(request, tried)
         except OutcomeUnknown as error:
             unknown = error
         node = tried[-1]
         until = time.monotonic() + REPETITION
-        while time.monotonic() < until and not self.closed.wait(RETRY_DELAY):
+        while time.monotonic() < until:
+            await self.runtime.wait(RETRY_DELAY)
             if self._is_one_sender:
                 node = self._after(node)
             with _in_doubt():
-                if not needs_upgrade or "hivemind-repeats-writes" in self._send_to(node, Request("GET", "/healthz")).headers:
-                    return self._send_to(node, request)
+                if not needs_upgrade or "hivemind-repeats-writes" in (await self._send_to(node, Request("GET", "/healthz"))).headers:
+                    return await self._send_to(node, request)
         raise unknown
 
-    def patiently(self, call: Callable[[], T], until: float = math.inf) -> T:
+    async def patiently(self, call: Callable[[], Awaitable[T]], until: float = math.inf, *, stop: Flag | None = None) -> T:
         """Repeats a call while its error can pass. Until a node has answered, the endpoints may be wrong."""
         while True:
             try:
-                return call()
+                return await call()
             except Error as error:
-                if not (error.is_temporary and self._has_answered and time.monotonic() < until) or self.closed.wait(RETRY_DELAY):
+                if not (error.is_temporary and self._has_answered and time.monotonic() < until):
                     raise
+                if await self.runtime.wait(RETRY_DELAY, stop or self.lifecycle.stop_flag()):
+                    raise closed_error() from error
 
-    def _send_to_any(self, request: Request, tried: list[_Node]) -> httpx.Response:
+    async def _send_to_any(self, request: Request, tried: list[_Node]) -> httpx.Response:
         node = self._preferred
         failures = []
         for _ in self._nodes:
             tried.append(node)
             try:
-                return self._send_to(node, request)
+                return await self._send_to(node, request)
             except Unavailable as error:
                 failures.append(error)
             node = self._after(node)
         # A node that has answered knows more about the cause.
         raise min(failures, key=lambda failure: isinstance(failure, Unreachable))
 
-    def _send_to(self, node: _Node, request: Request) -> httpx.Response:
-        if self.closed.is_set():
-            raise Error("the client is closed", "bad-request")
+    async def _send_to(self, node: _Node, request: Request) -> httpx.Response:
+        lifecycle = self.lifecycle
+        abort = lifecycle.stop_flag() if request.wait else lifecycle.closed
+        if abort.is_set():
+            raise closed_error()
         try:
-            response = node.send(request, request.timeout or self._timeout)
+            response = await node.send(lifecycle.pool(node.socket_path, abort), request, request.timeout or self._timeout)
         except Error as error:
+            # The node is not at fault, and the last requests still go there.
+            if request.wait and abort.is_set():
+                raise closed_error() from None
             self._has_answered |= not isinstance(error, Unreachable)
             if error.is_temporary:
                 self._leave(node)

@@ -61,9 +61,20 @@ class LockHeld(Conflict):
 
 
 class LockLost(Error):
-    """The lock was lost before its block ended, so a part of the work may have run without it."""
+    """The lock was lost before its block ended, so a part of the work may have run without it.
+
+    A transaction with `check_lock` raises it too. That has written nothing, and `may_have_changed` is false.
+    """
 
     may_have_changed = True
+
+
+class Closed(Error):
+    """The client was closed. For a worker, a watch and a wait for a lock, this is the orderly end."""
+
+
+def closed_error() -> Closed:
+    return Closed("the client is closed", "bad-request")
 
 
 _BY_STATUS: dict[int, type[Error]] = {

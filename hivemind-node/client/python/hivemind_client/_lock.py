@@ -1,14 +1,18 @@
-"""A lock that renews itself, and decides by the own clock when it is lost."""
+"""A lock that renews itself, and decides by the own clock when it is lost.
+
+No request both waits for the lock and takes it. So a contender that stops can abandon its wait. If it is interrupted while it takes the
+lock, it sends that request again to learn the token, and releases the lock.
+"""
 
 import contextlib
 import math
-import threading
 import time
-from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ._connection import RETRY_DELAY, WAIT, Connection, Request, duration, segment
-from ._errors import Conflict, Error, LockHeld, LockLost, OutcomeUnknown, Unavailable
+from ._errors import Conflict, Error, LockHeld, LockLost, NotFound, OutcomeUnknown, Unavailable, closed_error
+from ._lifecycle import Purpose
+from ._runtime import Flag
 
 #: A wait looks at the clock this often, in seconds, because timers do not run while the machine sleeps.
 CLOCK_INTERVAL = 0.1
@@ -23,124 +27,175 @@ def _now() -> float:
 class Contender:
     """The requests of a program that wants a lock, or has it."""
 
-    connection: Connection
     region: str | None
     name: str
     holder: str
     ttl: float
 
-    def _request(self, token: int | None, *, wait: float = 0, timeout: float | None = None) -> Request:
-        body = {"name": self.holder} | ({"token": token} if token else {})
-        return Request("POST", self._path(), {"region": self.region, "ttl": duration(self.ttl)}, body, wait=wait, timeout=timeout)
+    def take(self) -> Request:
+        return self._post({"name": self.holder}).with_key()
+
+    def renew(self, token: int, timeout: float) -> Request:
+        return replace(self._post({"name": self.holder, "token": token}), timeout=timeout)
+
+    def wait_for_end(self, token: int, wait: float) -> Request:
+        return Request("GET", self._path(), {"region": self.region, "after": token}, wait=wait)
+
+    def release(self, token: int) -> Request:
+        return Request("DELETE", self._path(), {"region": self.region}, headers={"If-Match": str(token)}, timeout=min(WAIT, self.ttl))
+
+    def _post(self, body: dict[str, object]) -> Request:
+        return Request("POST", self._path(), {"region": self.region, "ttl": duration(self.ttl)}, body)
 
     def _path(self) -> str:
         return f"/srv/{segment(self.name)}/leader"
 
-    def acquire(self, until: float) -> "Lock":
-        while True:
-            asked_at = _now()
+
+class Lease:
+    """A lock for one block of the program. Call `release` even if `acquire` has failed."""
+
+    def __init__(self, connection: Connection, contender: Contender) -> None:
+        self.contender = contender
+        #: 0 until the lock is taken.
+        self.token = 0
+        self._connection = connection
+        self._runtime = connection.runtime
+        self._use = connection.use(Purpose.WORK)
+        self._stop = connection.lifecycle.stop_flag()
+        #: The request on its way that may take the lock.
+        self._taking: Request | None = None
+        #: Until then, an attempt without an answer may have the lock.
+        self._doubt_ends = -math.inf
+        #: When the last confirmed renewal was sent.
+        self._asked_at = -math.inf
+        self._refusal: Error | None = None
+        self._ended = Flag()
+
+    async def acquire(self, wait: float) -> None:
+        self._use.begin()
+        until = time.monotonic() + wait
+        try:
+            await self._connection.patiently(lambda: self._contend(until), until)
+        except Error as error:
+            # Each attempt is a new request, so even a lock that is held may be the work of an earlier one, until its lifetime ends.
+            if not error.may_have_changed and _now() < self._doubt_ends:
+                detail = f"an attempt without an answer may have taken the lock {self.contender.name}"
+                raise OutcomeUnknown(detail, "outcome-unknown") from error
+            raise
+        if self._stop.is_set():
+            raise closed_error()
+        self._runtime.start(f"hivemind lock {self.contender.name}", self._keep, self._ended)
+
+    def is_held(self) -> bool:
+        """A client that is closing tells its work to stop in this way. It renews the lock until the work has done so."""
+        return self._is_valid() and not self._stop.is_set()
+
+    async def wait_until_lost(self, timeout: float) -> bool:
+        await self._wait(timeout, self._stop)
+        return not self.is_held()
+
+    def raise_if_lost(self) -> None:
+        if not self._is_valid():
+            raise LockLost(f"lost the lock {self.contender.name}: {self._refusal or 'it could not be renewed in time'}", "changed")
+
+    async def release(self) -> None:
+        try:
+            self._ended.set()
+            if not self._use.lifecycle.is_inherited():
+                await self._runtime.finish(self._give_back)
+        finally:
+            await self._use.end()
+
+    async def _contend(self, until: float) -> None:
+        while not self._stop.is_set():
             try:
-                token = self.connection.change(self._request(None, wait=max(0, min(WAIT, until - time.monotonic())))).json()["token"]
-                # After a wait, it is unknown when the lifetime has begun.
-                if _now() - asked_at >= self.ttl / 3:
-                    asked_at = _now()
-                    self.renew(token, self.ttl / 3)
+                return await self._take()
+            except OutcomeUnknown:
+                self._doubt_ends = _now() + self.contender.ttl
+                raise
             except Conflict as error:
                 if error.revision is None:
                     raise
-                if time.monotonic() >= until:
-                    raise LockHeld(f"another program has the lock {self.name}", "conflict") from error
-                continue
-            lock = Lock(self, token, asked_at)
-            if not lock.is_held():
-                raise Unavailable("the cluster answers too slowly for this lock; choose a longer ttl", "unavailable")
-            return lock
+                remaining = until - time.monotonic()
+                if remaining <= 0:
+                    raise LockHeld(f"another program has the lock {self.contender.name}", "conflict") from error
+                other_token = error.revision
+            # With the token 0, the own lease has just ended, and the request would wait for the next one.
+            if other_token:
+                with contextlib.suppress(NotFound):
+                    await self._connection.send(self.contender.wait_for_end(other_token, min(WAIT, remaining)))
+        raise closed_error()
 
-    def renew(self, token: int, timeout: float) -> None:
-        self.connection.send(self._request(token, timeout=timeout))
+    async def _take(self) -> None:
+        self._asked_at = _now()
+        self._taking = self.contender.take()
+        try:
+            self.token = (await self._connection.change(self._taking)).json()["token"]
+        except Error:
+            self._taking = None
+            raise
+        self._taking = None
 
-    def release(self, token: int) -> None:
-        request = Request("DELETE", self._path(), {"region": self.region}, headers={"If-Match": str(token)}, timeout=min(WAIT, self.ttl))
-        # Otherwise it ends after its lifetime.
-        with contextlib.suppress(Error):
-            self.connection.send_repeatable(request)
+        # After a slow answer, it is unknown when the lifetime has begun.
+        if _now() - self._asked_at >= self.contender.ttl / 3:
+            await self._renew(self.contender.ttl / 3)
+        if self._remaining() <= 0:
+            raise Unavailable("the cluster answers too slowly for this lock; choose a longer ttl", "unavailable")
 
-
-class Lock:
-    """A lock that this program has.
-
-    It counts as lost when three quarters of its lifetime have passed since the last confirmed renewal was sent. A program can be paused
-    right after it has checked that. Only fencing protects then: the storage must refuse all tokens below the highest one that it has seen.
-    """
-
-    def __init__(self, contender: Contender, token: int, asked_at: float) -> None:
-        #: The fencing token. Each later holder has a higher one.
-        self.token = token
-        self._contender = contender
+    async def _renew(self, timeout: float) -> None:
+        asked_at = _now()
+        await self._connection.send(self.contender.renew(self.token, timeout))
         self._asked_at = asked_at
-        self._refusal: Error | None = None
-        self._ended = threading.Event()
 
-    def is_held(self) -> bool:
-        """Whether it is neither lost nor released. A lost lock never returns."""
+    async def _give_back(self) -> None:
+        # Otherwise the lock ends after its lifetime.
+        with contextlib.suppress(Error):
+            if self._taking is not None:
+                self.token = (await self._connection.send_repeatable(replace(self._taking, timeout=WAIT))).json()["token"]
+                self._taking = None
+            if self.token:
+                await self._connection.send_repeatable(self.contender.release(self.token))
+
+    def _remaining(self) -> float:
+        return self._asked_at + self.contender.ttl * 3 / 4 - _now()
+
+    def _is_valid(self) -> bool:
         if self._remaining() <= 0:
             self._ended.set()
         return not self._ended.is_set()
 
-    def wait_until_lost(self, timeout: float = float("inf")) -> bool:
-        """Waits for at most `timeout` seconds. Returns whether the lock is lost."""
+    async def _wait(self, timeout: float, *flags: Flag) -> None:
+        """Waits until the lock has ended, one of the flags is set, or the time is over."""
         until = _now() + timeout
-        while self.is_held() and _now() < until:
-            self._ended.wait(min(CLOCK_INTERVAL, until - _now()))
-        return not self.is_held()
+        while self._is_valid() and _now() < until:
+            if await self._runtime.wait(min(CLOCK_INTERVAL, until - _now()), self._ended, *flags):
+                return
 
-    def _remaining(self) -> float:
-        return self._asked_at + self._contender.ttl * 3 / 4 - _now()
-
-    def _keep(self) -> None:
-        ttl = self._contender.ttl
-        while not self.wait_until_lost(self._asked_at + ttl / 3 - _now()):
-            asked_at = _now()
-            # A node that is paused or cut off must not use up the time.
-            share = 3 if self._contender.connection.has_others else 1
+    async def _keep(self) -> None:
+        ttl = self.contender.ttl
+        # A node that is paused or cut off must not use up the time.
+        share = 3 if self._connection.has_others else 1
+        while True:
+            await self._wait(self._asked_at + ttl / 3 - _now())
+            if not self._is_valid():
+                return
             try:
-                self._contender.renew(self.token, max(self._remaining() / share, ttl / 10))
-                self._asked_at = asked_at
+                await self._renew(max(self._remaining() / share, ttl / 10))
             except Error as error:
                 if not error.is_temporary:
                     self._refusal = error
                     self._ended.set()
-                self._ended.wait(min(RETRY_DELAY, ttl / 50))
+                await self._runtime.wait(min(RETRY_DELAY, ttl / 50), self._ended)
 
 
-def _wait_for(contender: Contender, until: float) -> Lock:
-    doubt_ends = -math.inf
+class BaseLock:
+    """The part of `Lock` and `AsyncLock` that does not wait."""
 
-    def attempt() -> Lock:
-        nonlocal doubt_ends
-        try:
-            return contender.acquire(until)
-        except OutcomeUnknown:
-            doubt_ends = _now() + contender.ttl
-            raise
+    def __init__(self, lease: Lease) -> None:
+        #: The fencing token. Each later holder has a higher one.
+        self.token = lease.token
+        self._lease = lease
 
-    try:
-        return contender.connection.patiently(attempt, until)
-    except Error as error:
-        # Each attempt is a new request, so even a lock that is held may be the work of an earlier one, until its lifetime ends.
-        if not error.may_have_changed and _now() < doubt_ends:
-            raise OutcomeUnknown(f"an attempt without an answer may have taken the lock {contender.name}", "outcome-unknown") from error
-        raise
-
-
-@contextlib.contextmanager
-def hold(contender: Contender, wait: float) -> Iterator[Lock]:
-    lock = _wait_for(contender, time.monotonic() + wait)
-    try:
-        threading.Thread(target=lock._keep, name=f"hivemind lock {contender.name}", daemon=True).start()
-        yield lock
-        if not lock.is_held():
-            raise LockLost(f"lost the lock {contender.name}: {lock._refusal or 'it could not be renewed in time'}", "changed")
-    finally:
-        lock._ended.set()
-        contender.release(lock.token)
+    def is_held(self) -> bool:
+        """Whether the work may go on: the lock is neither lost nor released, and the client is not closing. It never becomes true again."""
+        return self._lease.is_held()

@@ -2,54 +2,106 @@
 
 import contextlib
 import logging
-import threading
-from typing import Self
+import math
 
 from ._connection import RETRY_DELAY, Connection, Request, duration, is_on_own_machine, segment
 from ._errors import Conflict, Error, NotFound
+from ._runtime import Flag
 
 #: The lifetime of the entry in seconds.
 TTL = 15.0
 
 
-class Registration:
-    """A registered instance. A thread renews it, and registers it again after an outage. Leaving a `with` block ends it."""
+class OwnEntry:
+    """An entry of the registry. One thread or task renews and removes it, so that no renewal overtakes the removal."""
 
     def __init__(self, connection: Connection, service: str, instance: str, endpoint: str) -> None:
-        #: Why the last renewal has failed. The thread continues to try.
-        self.error: Error | None = None
+        self.renewal_error: Error | None = None
         # Another node would take the endpoint to be on its own machine.
         self._connection = connection.first_only() if is_on_own_machine(endpoint) else connection
+        self._runtime = connection.runtime
+        self._lifecycle = connection.lifecycle
         body = {"name": instance, "endpoints": {"main": endpoint}}
         self._request = Request("PUT", f"/srv/{segment(service)}/{segment(instance)}", {"ttl": duration(TTL)}, body, timeout=TTL / 3)
-        self._revision = self._connection.change(self._request).headers["ETag"]
-        self._ended = threading.Event()
-        self._thread = threading.Thread(target=self._keep, name=f"hivemind service {service}", daemon=True)
-        self._thread.start()
+        self._revision = ""
+        self._ending = Flag()
+        self._ended = Flag()
+        self._removal_error: Error | None = None
 
-    def end(self) -> None:
-        """Removes the instance."""
-        self._ended.set()
-        # A renewal must not overtake the deletion.
-        self._thread.join()
-        # It has expired, or a successor has replaced it.
-        with contextlib.suppress(Conflict, NotFound):
-            self._connection.change(Request("DELETE", self._request.path, headers={"If-Match": self._revision}))
+    async def register(self) -> None:
+        request = self._request.with_key()
+        try:
+            self._revision = (await self._connection.change(request)).headers["ETag"]
+        except BaseException as error:
+            # After an interruption, the program has nothing with which it could end the entry.
+            if not isinstance(error, Exception):
+                await self._runtime.finish(lambda: self._undo(request))
+            raise
+        self._runtime.start(f"hivemind instance {request.path}", self._keep, self._ended)
+        self._lifecycle.clean_ups.add(self._end_quietly)
 
-    def __enter__(self) -> Self:
-        return self
+    async def end(self) -> None:
+        if self._lifecycle.is_inherited():
+            return
+        await self._runtime.finish(self._end_quietly)
+        if error := self._removal_error:
+            self._removal_error = None
+            raise error
 
-    def __exit__(self, *_: object) -> None:
-        self.end()
+    async def _end_quietly(self) -> None:
+        self._ending.set()
+        await self._runtime.wait(math.inf, self._ended)
+        self._lifecycle.clean_ups.discard(self._end_quietly)
 
-    def _keep(self) -> None:
-        pause = TTL / 3
-        while not self._ended.wait(pause) and not self._connection.closed.is_set():
+    async def _undo(self, request: Request) -> None:
+        with contextlib.suppress(Error):
+            self._revision = (await self._connection.send_repeatable(request)).headers["ETag"]
+            await self._remove()
+
+    async def _keep(self) -> None:
+        try:
+            pause = TTL / 3
+            while not await self._runtime.wait(pause, self._ending):
+                await self._renew()
+                pause = RETRY_DELAY if self.renewal_error and self.renewal_error.is_temporary else TTL / 3
+        finally:
+            # The end of `asyncio.run` also leads here.
             try:
-                self._revision = self._connection.send(self._request).headers["ETag"]
-                self.error = None
-            except Error as error:
-                if self.error is None:
-                    logging.getLogger("hivemind").warning("cannot renew %s: %s", self._request.path, error)
-                self.error = error
-            pause = RETRY_DELAY if self.error and self.error.is_temporary else TTL / 3
+                if not self._lifecycle.is_inherited():
+                    await self._runtime.finish(self._remove)
+            finally:
+                self._ended.set()
+
+    async def _renew(self) -> None:
+        try:
+            self._revision = (await self._connection.send(self._request)).headers["ETag"]
+            self.renewal_error = None
+        except Error as error:
+            if self.renewal_error is None:
+                logging.getLogger("hivemind").warning("cannot renew %s: %s", self._request.path, error)
+            self.renewal_error = error
+
+    async def _remove(self) -> None:
+        try:
+            # It has expired, or a successor has replaced it.
+            with contextlib.suppress(Conflict, NotFound):
+                await self._connection.change(Request("DELETE", self._request.path, headers={"If-Match": self._revision}))
+        except Error as error:
+            logging.getLogger("hivemind").warning("cannot remove %s, which expires within %d s: %s", self._request.path, TTL, error)
+            self._removal_error = error
+
+
+class BaseRegistration:
+    """The part of `Registration` and `AsyncRegistration` that does not wait."""
+
+    def __init__(self, entry: OwnEntry) -> None:
+        self._entry = entry
+
+    @property
+    def error(self) -> Error | None:
+        """Why the last renewal has failed. The client continues to try."""
+        return self._entry.renewal_error
+
+    @error.setter
+    def error(self, error: Error | None) -> None:
+        self._entry.renewal_error = error

@@ -2,27 +2,35 @@
 
 import base64
 import builtins
-from dataclasses import replace
 from typing import Self
 
-from ._connection import Connection, Request
+from ._calls import Calls
+from ._connection import Request
+from ._errors import Conflict, Error, LockLost
+from ._lock import BaseLock
 from ._records import Record, bytes_of, record_of
 
 
-class Transaction:
-    """Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is written."""
+class BaseTransaction:
+    """The steps of `Transaction` and `AsyncTransaction`."""
 
-    def __init__(self, connection: Connection, request: Request) -> None:
-        self._connection = connection
-        self._request = request
+    def __init__(self, calls: Calls) -> None:
+        self._calls = calls
         self._steps: builtins.list[dict[str, object]] = []
 
-    def commit(self) -> list[Record]:
-        """Runs the steps, and returns their keys, except deleted and missing ones. Only `get` and `list` return values.
-
-        If a step fails, it raises `Conflict` with its key.
-        """
-        response = self._connection.change(replace(self._request, body={"steps": self._steps}), needs_upgrade=True)
+    async def _commit(self) -> builtins.list[Record]:
+        calls = self._calls
+        request = Request("POST", "/api/v1/transactions", {"region": calls.region, "table": calls.table}, {"steps": self._steps.copy()})
+        try:
+            async with calls.connection.use():
+                response = await calls.connection.change(request, needs_upgrade=True)
+        except Conflict as error:
+            # Programs try again after a `Conflict`, but a lost lock never returns.
+            if error.kind == "conflict" and {"action": "check_lock", "key": error.key, "revision": error.revision} in self._steps:
+                lost = LockLost(str(error), error.kind, key=error.key, revision=error.revision)
+                lost.may_have_changed = False
+                raise lost from None
+            raise
         return [record_of(fields) for fields in response.json()["records"]]
 
     def get(self, key: str) -> Self:
@@ -36,6 +44,13 @@ class Transaction:
     def check(self, key: str, revision: int) -> Self:
         """Fails unless a key has this revision. 0: it must not exist."""
         return self._add("check", key, revision=revision)
+
+    def check_lock(self, lock: BaseLock) -> Self:
+        """Fails with `LockLost` unless this program still has the lock when the region applies the transaction."""
+        contender = lock._lease.contender
+        if contender.region != self._calls.region:
+            raise Error(f"the lock {contender.name} is in another region; take it in the region of the transaction", "bad-request")
+        return self._add("check_lock", contender.name, revision=lock.token)
 
     def put(self, key: str, value: str | bytes) -> Self:
         """Sets a key."""

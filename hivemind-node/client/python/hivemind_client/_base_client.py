@@ -1,0 +1,49 @@
+"""The settings of both clients."""
+
+import codecs
+import os
+import re
+import ssl
+from collections.abc import Sequence
+from pathlib import Path
+from typing import ClassVar
+
+from ._calls import Calls
+from ._connection import Connection
+from ._runtime import Runtime
+
+
+class BaseClient:
+    _runtime: ClassVar[Runtime]
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] = "http://127.0.0.1:6553",
+        *,
+        credential: str | None = None,
+        credential_file: str | os.PathLike[str] | None = None,
+        ca_file: str | os.PathLike[str] | None = None,
+        region: str = "global",
+        table: str = "kv",
+        timeout: float = 15,
+    ) -> None:
+        if credential is None and credential_file is not None:
+            credential = _read_text(credential_file)
+        secret = None if credential is None else _secret_in(credential)
+        tls = ssl.create_default_context(cadata=None if ca_file is None else _read_text(ca_file))
+        connection = Connection(self._runtime, [endpoints] if isinstance(endpoints, str) else endpoints, secret, tls, timeout)
+        self._calls = Calls(connection, None if region == "global" else region, table)
+
+
+def _read_text(path: str | os.PathLike[str]) -> str:
+    content = Path(path).read_bytes()
+    # PowerShell saves the output of a command as UTF-16.
+    return content.decode("utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
+
+
+def _secret_in(text: str) -> str:
+    # `hivemind init` prints the recovery key on a second line.
+    lines = text.removeprefix("\ufeff").strip().splitlines()
+    if not lines or not re.fullmatch(r"[!-~]+", lines[0].strip()):
+        raise ValueError("the credential is not valid; use the line that `hivemind credential create` prints")
+    return lines[0].strip()

@@ -1,0 +1,91 @@
+"""The calls that both clients offer. `Client` documents them."""
+
+import re
+import socket
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import NoReturn
+
+import httpx
+
+from ._connection import Connection, Request, duration, segment
+from ._errors import Error, NotFound
+from ._lock import Contender, Lease
+from ._records import Record, bytes_of, record_of
+from ._registration import OwnEntry
+from ._services import Instance, find_instances
+from ._watch import Keys, Watch
+from ._worker import Worker
+
+
+@dataclass(frozen=True)
+class Calls:
+    connection: Connection
+    #: `None` is the region `global`.
+    region: str | None
+    table: str
+
+    async def get(self, key: str) -> Record | None:
+        # Unlike the route of one key, this tells a missing key from a missing table.
+        request = Request("GET", "/api/v1/kv", {"region": self.region, "table": self.table, "filter": key, "limit": 1})
+        async with self.connection.use():
+            found = (await self.connection.send(request)).json()["records"]
+        return record_of(found[0]) if found and found[0]["subject"] == key else None
+
+    async def put(self, key: str, value: str | bytes, ttl: float | None) -> int:
+        lifetime = None if ttl is None else duration(ttl)
+        path = f"/api/v1/kv/{segment(key)}"
+        response = await self._change(Request("PUT", path, {"region": self.region, "table": self.table, "ttl": lifetime}, bytes_of(value)))
+        return int(response.json()["revision"])
+
+    async def delete(self, key: str) -> bool:
+        body = {"records": [{"subject": key, "deleted": True}]}
+        try:
+            await self._change(Request("POST", f"/api/v1/streams/{segment(self.table)}/records", {"region": self.region}, body))
+        except NotFound as error:
+            if error.revision is None:
+                raise
+            return False
+        return True
+
+    async def list_keys(self, prefix: str) -> list[Record]:
+        async with self.connection.use():
+            records, _ = await Keys(self.connection, self.region, self.table, prefix).read()
+        return records
+
+    def watch(self, prefix: str) -> Watch:
+        return Watch(Keys(self.connection, self.region, self.table, prefix))
+
+    def lease(self, name: str, ttl: float, holder: str | None) -> Lease:
+        return Lease(self.connection, Contender(self.region, name, holder or socket.gethostname(), ttl))
+
+    async def register(self, service: str, instance: str, endpoint: str) -> OwnEntry:
+        entry = OwnEntry(self.connection, service, instance, endpoint)
+        async with self.connection.use():
+            await entry.register()
+        return entry
+
+    async def instances(self, service: str) -> list[Instance]:
+        async with self.connection.use():
+            return await find_instances(self.connection, service)
+
+    async def append(self, stream: str, subject: str, value: str | bytes) -> int:
+        path = f"/api/v1/streams/{segment(stream)}/records/{segment(subject)}"
+        response = await self._change(Request("POST", path, {"region": self.region}, bytes_of(value)))
+        return int(response.json()["revision"])
+
+    async def queue(self, stream: str, subject: str, value: str | bytes, key: str | None) -> None:
+        # httpx would refuse such a header with an error that looks like a lost answer.
+        if key is not None and not (re.fullmatch("[ -~]{1,255}", key) and key == key.strip()):
+            raise Error("an idempotency key has 1 to 255 printable characters of ASCII, and no space at an end", "bad-request")
+        request = Request("POST", f"/api/v1/host/queue/{segment(stream)}/{segment(subject)}", {"region": self.region}, bytes_of(value))
+        async with self.connection.use():
+            # Each host has its own queue, so another one would not recognize a repetition.
+            await self.connection.first_only().change(request.with_key(key))
+
+    async def consume(self, stream: str, consumer: str, work: Callable[[Record], object]) -> NoReturn:
+        await Worker(self.connection, self.region, stream, consumer).run(work)
+
+    async def _change(self, request: Request) -> httpx.Response:
+        async with self.connection.use():
+            return await self.connection.change(request)
