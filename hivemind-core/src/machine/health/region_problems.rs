@@ -29,8 +29,10 @@ fn lost_majority(state: &ClusterState, region: &RegionName, failed: &[NodeId]) -
         );
     }
     let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
+    let program = if state.is_state_machine(region) { "its program on " } else { "" };
     // Evicted voters cannot return.
-    let start = if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
+    let start =
+        if failed.is_empty() { String::new() } else { format!("start {program}{}. If they are gone for good, ", failed.join(" and ")) };
     let effect = if state.is_state_machine(region) { "does not answer" } else { "cannot be written and has only stale reads" };
     format!("{title} {effect}, because it has lost the majority of its voters; {start}{recovery}")
 }
@@ -42,9 +44,19 @@ fn cut_off_majority<'a>(state: &'a ClusterState, region: &RegionInfo) -> Option<
 }
 
 fn too_few_voters(state: &ClusterState, region: &RegionInfo) -> Option<String> {
-    let RegionInfo { name, size, .. } = region;
+    let name = &region.name;
+    if region.reported.is_empty() && region.recovered_from.is_some() {
+        let holders: Vec<String> = region.members().map(|node| name_of(state, node)).collect();
+        return Some(format!(
+            "{} does not answer, because its data is on {}, which does not run its program; {}",
+            title_of(state, name),
+            holders.join(" and "),
+            how_to_add_host(state, name)
+        ));
+    }
+    let size = state.wanted_size(region);
     let consequence = match region.voters.len() {
-        voters if voters >= usize::from(*size) => return None,
+        voters if voters >= usize::from(size) => return None,
         0 => "so it is not ready".to_owned(),
         voters => format!("and it has only {voters}"),
     };

@@ -34,8 +34,8 @@ pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
         let last = comparison(machine, group).and_then(|status| status.last);
         last.is_some_and(|verdict| verdict.finding == ComparisonFinding::Outvoted && verdict.differing.contains(&machine.node()))
     };
-    // Only `global` is mended, so its last verdict may be outdated. The other groups set nothing aside, so only their verdicts tell.
-    let mut unmended = recovery.kept_until.keys().copied().filter(|group| *group != GLOBAL && !group.is_created_region());
+    // Records are mended, so their last verdict may be outdated. The other groups set nothing aside, so only their verdicts tell.
+    let mut unmended = recovery.kept_until.keys().copied().filter(|group| !group.has_records());
     unmended.any(has_lost_vote) || machine.region_copies().copies.iter().any(|copy| copy.group == GLOBAL && copy.is_replica && copy.differs)
 }
 

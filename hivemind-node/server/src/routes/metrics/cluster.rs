@@ -148,8 +148,9 @@ fn label_of(group: &VoterGroup) -> &str {
 }
 
 fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
-    let waiting: Vec<&str> =
-        view.cluster_state.regions().values().filter(|region| !region.has_started).map(|region| region.name.as_str()).collect();
+    // A new group has no quorum to lose. One that waits after a recovery has data, so that is an outage.
+    let new = view.cluster_state.regions().values().filter(|region| !region.has_started && region.recovered_from.is_none());
+    let waiting: Vec<&str> = new.map(|region| region.name.as_str()).collect();
     let started: Vec<&VoterGroup> = figures.groups.iter().filter(|group| !waiting.contains(&label_of(group))).collect();
     let contents = started.iter().map(|group| {
         let content = match &group.region {
