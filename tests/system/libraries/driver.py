@@ -1,12 +1,13 @@
-"""Carries out the calls of the stories with the Python package. `drivers.py` describes its input and output."""
+"""Carries out the calls of the stories with the blocking client of Python. `drivers.py` describes its input and output."""
 
+import contextlib
 import functools
 import json
 import queue
 import sys
 import threading
 
-from hivemind_client import Client, Error, LockLost
+from hivemind_client import Client, Closed, Error, LockLost
 
 OUTPUT = threading.Lock()
 
@@ -23,7 +24,9 @@ def shown(record):
 class Conversation:
     def __init__(self, line):
         self.line = line
-        self.client = client_with(line["credential"])
+        # A stop closes the whole client.
+        can_stop = line["call"].keys() & {"consume_until", "lead_until"}
+        self.client = Client(sys.argv[1:], credential=line["credential"]) if can_stop else client_with(line["credential"])
         self.replies = queue.Queue()
         threading.Thread(target=self.run, daemon=True).start()
 
@@ -76,6 +79,29 @@ class Conversation:
 
         self.client.consume(stream, consumer, work)
 
+    def consume_until(self, stream, consumer):
+        with contextlib.suppress(Closed):
+            self.consume(stream, consumer)
+        return "stopped"
+
+    def lead_until(self, name):
+        with contextlib.suppress(Closed), self.client.lock(name, ttl=600) as lock:
+            self.say(value=lock.token)
+            lock.wait_until_lost()
+            self.ask("stopping")
+        return "stopped"
+
+    def guarded_put(self, name, key):
+        with self.client.lock(name, ttl=600) as lock:
+            while self.ask(lock.token):
+                self.client.transaction().check_lock(lock).put(key, b"").commit()
+
+    def instances(self, service):
+        return [instance.address for instance in self.client.instances(service)]
+
+    def queue(self, stream, subject, value):
+        self.client.queue(stream, subject, bytes.fromhex(value))
+
     def lock(self, name, ttl, wait):
         try:
             with self.client.lock(name, ttl=ttl, wait=wait) as lock:
@@ -94,5 +120,7 @@ conversations = {}
 for line in map(json.loads, sys.stdin):
     if "call" in line:
         conversations[line["id"]] = Conversation(line)
+    elif "stop" in line:
+        conversations[line["id"]].client.close(wait=0)
     else:
         conversations[line["id"]].replies.put(line["reply"])

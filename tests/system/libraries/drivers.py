@@ -1,7 +1,9 @@
 """Three daemons, and a process for each client, so that a story can pause any of them.
 
 A driver reads and writes lines of JSON. `{"id", "call", "credential"}` begins a conversation, and `{"id", "reply"}` continues it.
-It answers with `{"id", "value"}`, or with `{"id", "error": [kind, may have changed, text]}`. Values of records are hexadecimal.
+`{"id", "stop"}` asks its worker or leader to stop in order.
+
+A driver answers with `{"id", "value"}`, or with `{"id", "error": [kind, may have changed, text]}`. Values of records are hexadecimal.
 """
 
 import contextlib
@@ -21,6 +23,7 @@ RUST_DRIVER = PROGRAMS / "examples/story_driver"
 PYTHONS = {"python": sys.executable, "newest": Path("target/newest-python/bin/python").absolute()}
 # The drivers whose arguments are endpoints.
 COMMANDS = {"http": [RUST_DRIVER]} | {name: [python, Path(__file__).with_name("driver.py")] for name, python in PYTHONS.items()}
+COMMANDS["asyncio"] = [sys.executable, Path(__file__).with_name("asyncio_driver.py")]
 
 
 class Failure(Exception):
@@ -44,6 +47,10 @@ class Conversation:
 
     def reply(self, reply):
         self.driver.send(id=self.number, reply=reply)
+        return self
+
+    def stop(self):
+        self.driver.send(id=self.number, stop=True)
         return self
 
 
@@ -89,10 +96,10 @@ class Site(HivemindCluster):
 
     def set_up(self):
         super().set_up()
-        self.credential = self.tool("credential", "create", "stories", "--grant", "write global/*")
+        self.credential = self.tool("credential", "create", "stories", "--right", "read", "--grant", "write global/*")
 
     def start_drivers(self):
-        (self.folder / "token").write_text(self.tool("token", "create"))
+        (self.folder / "token").write_text(self.tool("token", "create", "--roles", "host,observer"))
         self.drivers = [Driver(self, "embedded", RUST_DRIVER, "embedded", self.folder / "embedded", self.folder / "token")]
         self.drivers += [Driver(self, name, *command, *self.endpoints) for name, command in COMMANDS.items()]
 

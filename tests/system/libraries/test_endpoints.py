@@ -1,66 +1,34 @@
-"""Stories of the two HTTP clients in which only the endpoint in use fails."""
+"""Stories of the HTTP clients in which only the endpoint in use fails."""
 
-import contextlib
-import http.client
 import json
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-
-import pytest
+from concurrent.futures import ThreadPoolExecutor
 
 from drivers import COMMANDS, Driver
-from harness import PROGRAMS, free_port, run, send, until
+from harness import PROGRAMS, run, send, until
+from harness.relay import Relay
 
 JSON = {"Content-Type": "application/json"}
 
 
-class Relay(BaseHTTPRequestHandler):
-    """Passes requests on to a node. The server decides which requests hang, and which answers are lost."""
+def for_each_client(story):
+    """All clients go through the story at the same time. The first endpoint of each is a relay of its own."""
 
-    def relay(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.server.hangs(self.path):
-            self.server.ended.wait()
-            return
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.node.ports.http, timeout=90)) as node:
-            node.request(self.command, self.path, body, {name: value for name, value in self.headers.items() if name.lower() != "host"})
-            response = node.getresponse()
-            answer = response.read()
-        if self.server.loses(self.path, answer):
-            return
-        self.send_response(response.status)
-        for name, value in response.getheaders():
-            self.send_header(name, value)
-        self.send_header("Connection", "close")
-        self.end_headers()
-        self.wfile.write(answer)
+    def test(site):
+        def with_client(name):
+            with Relay(site.nodes[0]) as relay:
+                client = Driver(site, name, *COMMANDS[name], relay.url, site.endpoints[1])
+                try:
+                    story(site, relay, client)
+                finally:
+                    client.process.kill()
 
-    do_GET = do_POST = do_PUT = do_DELETE = relay
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(with_client, COMMANDS))
 
-    def log_message(self, *_):
-        """The requests would hide the output of a test."""
+    return test
 
 
-@pytest.fixture
-def relay(site):
-    with ThreadingHTTPServer(("127.0.0.1", free_port()), Relay) as server:
-        server.node = site.nodes[0]
-        server.ended = threading.Event()
-        server.hangs = server.loses = lambda *_: False
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield server
-        server.ended.set()
-        server.shutdown()
-
-
-@pytest.fixture(params=COMMANDS)
-def client(request, site, relay):
-    """Its first endpoint is the relay."""
-    driver = Driver(site, request.param, *COMMANDS[request.param], f"http://127.0.0.1:{relay.server_port}", site.endpoints[1])
-    yield driver
-    driver.process.kill()
-
-
+@for_each_client
 def test_a_record_in_a_lost_answer_uses_up_no_attempt(site, relay, client):
     stream = f"lost-{client.name}"
     site.tool("stream", "create", stream)
@@ -79,6 +47,7 @@ def test_a_record_in_a_lost_answer_uses_up_no_attempt(site, relay, client):
     assert lost and (record["revision"], attempt) == (revision, 1)
 
 
+@for_each_client
 def test_a_worker_keeps_its_record_through_another_node(site, relay, client):
     stream = f"kept-{client.name}"
     site.tool("stream", "create", stream)
@@ -91,6 +60,7 @@ def test_a_worker_keeps_its_record_through_another_node(site, relay, client):
     assert rival.json()["records"] == []
 
 
+@for_each_client
 def test_an_instance_on_localhost_never_moves_to_another_machine(site, relay, client):
     name = f"local-{client.name}"
     client.begin("register", name, "one", "http://localhost:8080").next()

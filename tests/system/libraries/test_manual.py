@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from drivers import PYTHONS
+from drivers import PYTHONS, TIMEOUT
 from harness import PROGRAMS, free_port, run, until
 
 EXAMPLES = Path(os.environ.get("HIVEMIND_EXAMPLES", PROGRAMS / "examples"))
@@ -33,13 +33,17 @@ def test_the_python_examples_work_with_the_package_from_a_git_url(site, shop):
     [url] = re.findall(r"pip install '(.*)'", blocks("programs.md", "sh")[1])
     run(sys.executable, "-m", "pip", "install", "--no-deps", "--target", shop / "lib", url.replace("/srv/hivemind", str(Path.cwd())))
     assert (shop / "lib/hivemind_client/py.typed").exists()
-    tour, worker = (block.replace("Client(", f"Client({site.endpoints}, ") for block in blocks("programs.md", "python"))
+    tour, worker, leader, with_asyncio = (
+        block.replace("Client(", f"Client({site.endpoints}, ") for block in blocks("programs.md", "python")
+    )
     options = {"cwd": shop, "env": {"PYTHONPATH": shop / "lib"}}
     for name, python in PYTHONS.items():
         assert run(python, "-c", tour, **options).startswith("blue\n")
-        program = site.spawn(f"worker-{name}", python, "-uc", worker, **options)
-        until(lambda program=program: "eu.created" in program.log.read_text())
-        program.kill()
+        for number, (source, output) in enumerate([(worker, "eu.created"), (leader, "leading"), (with_asyncio, "eu.created")]):
+            program = site.spawn(f"example-{number}-{name}", python, "-uc", source, **options)
+            until(lambda program=program, output=output: output in program.log.read_text())
+            program.process.terminate()
+            assert program.process.wait(TIMEOUT) == 0
 
 
 def test_the_rust_example_works(site, shop):

@@ -1,6 +1,6 @@
 """One list of stories for the embedded client, the HTTP client and the Python package.
 
-The package runs with the Python of the system, and with the newest one. All four go through each story at the same time.
+The package runs with the Python of the system, with the newest one, and with asyncio. All five go through each story at the same time.
 """
 
 import contextlib
@@ -61,7 +61,7 @@ def test_keys_keep_their_names_and_bytes(site, client):
     assert failure_of(client, "put", "a b", b"") == ("bad-request", False)
     assert failure_of(client, "append", "missing", "a", b"") == ("not-found", False)
     assert failure_of(client, "consume", "missing", "a") == ("not-found", False)
-    assert failure_of(client, "lock", "a b", 15, 15) == ("bad-request", False)
+    assert failure_of(client, "lock", "a\nb", 15, 15) == ("bad-request", False)
 
 
 @for_each_client
@@ -157,6 +157,87 @@ def test_a_failed_record_comes_again_later_and_can_be_retried_alone(site, client
     assert worker.next() == [{"subject": "bad", "value": "", "revision": bad}, 1]
     worker.reply(True)
     until(lambda: consumer()["pending"] == consumer()["failed"] == 0)
+
+
+@for_each_client
+def test_an_invalid_key_in_a_transaction_is_not_a_conflict(site, client):
+    for key in ["", "a\nb", "a" * 5000]:
+        assert failure_of(client, "transaction", {}, {key: b""}) == ("bad-request", False)
+
+
+@for_each_client
+def test_a_worker_that_stops_finishes_its_record_and_takes_no_other(site, client):
+    stream = f"stopping-{client.name}"
+    site.tool("stream", "create", stream)
+    # A record that is not settled would hold up its subject for longer than this test waits.
+    site.tool("consumer", "create", stream, "work", "--ack-timeout", "10m")
+    for revision in [client("append", stream, "job", b"") for _ in range(3)]:
+        worker = client.begin("consume_until", stream, "work")
+        assert worker.next() == [{"subject": "job", "value": "", "revision": revision}, 1]
+        assert worker.stop().reply(True).next() == "stopped"
+    idle = client.begin("consume_until", stream, "work")
+    assert site.nodes[0].api(f"streams/{stream}/consumers/work")["pending"] == 0
+    assert idle.stop().next() == "stopped"
+
+
+@for_each_client
+def test_a_leader_that_stops_hands_over_when_its_work_has_ended(site, client):
+    name = f"jobs/{client.name}:42"
+    leader = client.begin("lead_until", name)
+    token = leader.next()
+    successor = client.begin("lead_until", name)
+    quitter = client.begin("lead_until", name)
+    assert leader.stop().next() == "stopping"
+    assert failure_of(client, "lock", name, 15, 1) == ("conflict", False)
+    assert quitter.stop().next() == "stopped"
+    assert successor.lines.empty()
+    assert leader.reply(True).next() == "stopped"
+    # The lifetime of the lock is longer than this test waits.
+    assert successor.next() > token
+    assert successor.stop().next() == "stopping"
+    assert successor.reply(True).next() == "stopped"
+
+
+@for_each_client
+def test_a_transaction_that_requires_a_lock_writes_only_while_it_is_held(site, client):
+    name = f"user:{client.name}"
+    key = f"guarded/{client.name}"
+    writer = client.begin("guarded_put", name, key)
+    token = writer.next()
+    writer.reply(True).next()
+    assert client("delete", key)
+
+    # The holder learns of this only with its next renewal.
+    assert send(site.nodes[0].ports.http, "DELETE", f"/srv/{name}/leader", headers={"If-Match": str(token)}).status == 200
+    successor = client.begin("lock", name, 15, 0)
+    successor.next()
+    assert failure_of(writer.reply(True).next) == ("conflict", False)
+    assert client("get", key) is None
+    assert successor.reply(False).next() is True
+
+
+@for_each_client
+def test_a_service_is_found_by_its_written_name(site, client):
+    name = f"Found_{client.name}"
+    addresses = ["192.0.2.9:80", "192.0.2.10:80", "[2001:db8::1]:80"]
+    registrations = [client.begin("register", name, f"i{place}", f"http://{address}") for place, address in enumerate(reversed(addresses))]
+    registrations.append(client.begin("register", f"{name}2", "other", "http://192.0.2.1:80"))
+    for registration in registrations:
+        registration.next()
+    until(lambda: client("instances", name) == addresses)
+    for registration in registrations:
+        registration.reply(False).next()
+    until(lambda: client("instances", name) == [])
+
+
+@for_each_client
+def test_queued_events_arrive_once_and_in_order(site, client):
+    stream = f"queued-{client.name}"
+    site.tool("stream", "create", stream)
+    for value in [b"same", b"same", b"last"]:
+        client("queue", stream, "eu.created", value)
+    until(lambda: site.nodes[0].texts(stream) == ["same", "same", "last"])
+    assert failure_of(client, "queue", stream, "a b", b"") == ("bad-request", False)
 
 
 class Counter:

@@ -8,18 +8,7 @@ import pytest
 from hivemind_client import Client, Denied, LostRecords, NotFound, Unavailable, Unreachable
 from hivemind_client._errors import error_of
 
-from harness import free_port, three_voters, until
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with three_voters() as started:
-        yield started
-
-
-@pytest.fixture(scope="module")
-def endpoints(cluster):
-    return [f"http://127.0.0.1:{voter.ports.http}" for voter in cluster.voters]
+from harness import free_port, until
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
