@@ -154,7 +154,10 @@ class Lease:
                 self.token = (await self._connection.send_repeatable(replace(self._taking, timeout=WAIT))).json()["token"]
                 self._taking = None
             if self.token:
-                await self._connection.send_repeatable(self.contender.release(self.token))
+                request = self.contender.release(self.token)
+                # That outlasts an election, or the restart of the node.
+                until = time.monotonic() + min(WAIT, self._remaining())
+                await self._connection.patiently(lambda: self._connection.send_repeatable(request), until, stop=self._use.lifecycle.closed)
 
     def _remaining(self) -> float:
         return self._asked_at + self.contender.ttl * 3 / 4 - _now()

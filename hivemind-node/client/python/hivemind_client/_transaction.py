@@ -25,12 +25,14 @@ class BaseTransaction:
             async with calls.connection.use():
                 response = await calls.connection.change(request, needs_upgrade=True)
         except Conflict as error:
-            # Programs try again after a `Conflict`, but a lost lock never returns.
-            if error.kind == "conflict" and {"action": "check_lock", "key": error.key, "revision": error.revision} in self._steps:
-                lost = LockLost(str(error), error.kind, key=error.key, revision=error.revision)
-                lost.may_have_changed = False
-                raise lost from None
-            raise
+            locks = [step["key"] for step in self._steps if step["action"] == "check_lock"]
+            if error.kind == "changed" or not locks:
+                raise
+            # Programs try again after a `Conflict`. That helps neither with a lost lock, nor with a cluster that cannot check one.
+            kind = LockLost if error.key in locks else Error
+            refusal = kind(str(error), error.kind, key=error.key, revision=error.revision)
+            refusal.may_have_changed = False
+            raise refusal from None
         return [record_of(fields) for fields in response.json()["records"]]
 
     def get(self, key: str) -> Self:

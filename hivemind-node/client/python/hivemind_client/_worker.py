@@ -61,7 +61,8 @@ class Worker:
             # A child that `work` has forked can get here too.
             while not self._lifecycle.closing.is_set() and not self._lifecycle.is_inherited():
                 record = await self._connection.patiently(self._take_or_wait)
-                if record is not None and not self._lifecycle.closing.is_set():
+                # The region reports a gap only once, so the next worker would not learn of it.
+                if record is not None and (record.follows_gap or not self._lifecycle.closing.is_set()):
                     await self._process(record, work)
 
     def _post(self, action: str, body: dict[str, object], wait: float = 0) -> Request:
