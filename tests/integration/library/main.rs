@@ -12,6 +12,7 @@ mod linearizability;
 mod parsers;
 mod regions;
 mod released_code;
+mod state_machine_versions;
 mod state_machines;
 mod testing_api;
 mod transport;
