@@ -15,13 +15,15 @@ async fn main() -> Result<(), Error> {
 
     let lock = hive.lock("import").await?;
     hive.append("orders", "eu.created", format!("imported under the token {}", lock.token())).await?;
+    hive.transaction().check_lock("import", lock.token()).put("imported", "yes").commit().await?;
     lock.release().await?;
 
-    let _registration = hive.register("shipping", "shipping-1", "http://10.0.0.7:8080").await?;
-    let worker = hive.consume("orders", "shipping", async |job| {
+    let registration = hive.register("shipping", "shipping-1", "http://10.0.0.7:8080").await?;
+    let worker = hive.consume_until("orders", "shipping", tokio::signal::ctrl_c(), async |job| {
         println!("{} {:?}", job.record.subject, job.record.body);
         Ok::<(), Error>(())
     });
     worker.await?;
+    registration.end().await?;
     Ok(())
 }
