@@ -77,6 +77,8 @@ async fn a_spare_replaces_a_dead_voter_so_that_the_state_survives_a_second_death
     until_voters(&third, ["eu1", "eu2", "eu3"]).await;
     let spare = join(&first, folder, "eu4", JoinTokenRequest::for_voters(1)).await;
     assert_eq!(add(&spare, "b").await.unwrap(), "ab");
+    let status = first.wait_for_status(|_| true).await.unwrap();
+    assert!(status.machine.problems.iter().all(|problem| !problem.finding.message.contains("the task that")));
 
     first.kill().await;
     assert_eq!(add(&second, "c").await.unwrap(), "abc");
@@ -128,4 +130,23 @@ async fn a_wrong_version_of_the_program_destroys_nothing() {
     without.stop().await;
 
     assert_eq!(add(&start::<2>(create()).await, "b").await.unwrap(), "a!b");
+}
+
+#[tokio::test]
+async fn a_first_node_that_has_lost_its_folder_notices_its_former_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let at = address();
+    let create = |data: &str| Node::create("eu1", folder.path().join(data)).listen(at);
+    let first = start::<1>(create("lost")).await;
+    let seed = address();
+    let token = first.create_token(JoinTokenRequest::for_voters(1)).await.unwrap();
+    let _second = start::<1>(Node::join("eu2", folder.path().join("eu2")).listen(seed).voter(true).token(token)).await;
+    first.stop().await;
+
+    let refused = create("empty").seeds([seed]).start().await;
+    assert!(matches!(refused, Err(NodeStartError::ClusterExists { address }) if address == seed));
+
+    let alone = start::<1>(create("empty")).await;
+    let is_shown = |problem: &hivemind_types::problem::Problem| problem.finding.message.contains("Node::join");
+    within("the problem", alone.wait_for_status(|status| status.machine.problems.iter().any(is_shown))).await.unwrap();
 }

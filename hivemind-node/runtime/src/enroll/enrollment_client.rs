@@ -31,7 +31,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(300);
 /// The second list of servers is asked if the first one has not decided within this time.
 const HEAD_START: Duration = Duration::from_millis(500);
 const SILENT: &str = "does not answer";
-const OTHER_CLUSTER: &str = "belongs to another cluster";
+pub(super) const OTHER_CLUSTER: &str = "belongs to another cluster";
 
 /// The server of an enrollment connection, a verified member of a cluster.
 pub(super) struct VerifiedServer {

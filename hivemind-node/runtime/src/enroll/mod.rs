@@ -31,7 +31,7 @@ use hivemind_core::keys::Keys;
 use hivemind_core::wire::access::{Enrollment, SignedEnrollment};
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_pki::node_keys::Ed25519Keys;
-use hivemind_pki::{NodeIdentity, certificate_request, parse_spiffe_cluster};
+use hivemind_pki::{CertificateAuthority, NodeIdentity, certificate_request, parse_spiffe_cluster};
 use hivemind_storage::Storage;
 use rustls::pki_types::CertificateDer;
 
@@ -41,7 +41,7 @@ pub(crate) use certificate_file::{FILE as CERTIFICATE_FILE, load_token_site, rem
 pub use certificate_file::{FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate, save_certificate};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
-use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};
+use enrollment_client::{EnrollmentClient, ExpectedCa, OTHER_CLUSTER, REQUEST_TIMEOUT, VerifiedServer};
 pub(crate) use enrollment_limiter::MAX_CONCURRENT_CONNECTIONS;
 pub(crate) use enrollment_server::EnrollmentServer;
 pub use error::EnrollError;
@@ -62,6 +62,21 @@ const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
 pub async fn check_reachable(identity: &NodeIdentity, address: SocketAddr) -> Result<Option<PublicKey>, &'static str> {
     let client = EnrollmentClient::member(identity).map_err(|_| "cannot be contacted with this certificate")?;
     client.check_reachable(address).await
+}
+
+/// The first of these addresses at which a node answers that is not in the cluster of `authority`.
+pub(crate) async fn find_other_cluster(authority: &CertificateAuthority, addresses: Vec<SocketAddr>) -> Option<SocketAddr> {
+let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint())).ok()?.for_short_waits());
+let mut requests = tokio::task::JoinSet::new();
+for address in addresses {
+let client = Arc::clone(&client);
+// Not supervised: it ends with this function.
+requests.spawn(async move { (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address) });
+}
+while let Some(answer) = requests.join_next().await {
+if let Ok(Some(address)) = answer { return Some(address); }
+}
+None
 }
 
 /// Whether the member with this key answers at an address. The timeout grows with `round_trip`.

@@ -35,6 +35,7 @@ use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity, site_of_token,
 };
 use super::other_instance;
+use super::second_cluster;
 use super::service_registration::{OfferedServices, Publisher, mark_as_ephemeral, moved_host_section};
 use super::startup::{
     CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node, spawn_own_services_report, spawn_port_prober,
@@ -257,8 +258,10 @@ impl NodeBuilder {
         self
     }
 
-    /// Installs a [`StateMachine`]. A new cluster starts it with this state. The first node, and each that may vote or that uses it, must install
-    /// it from its first start on.
+    /// Installs a [`StateMachine`]. It starts with this state, which must be the same on all hosts.
+    ///
+    /// A new cluster has the state machines of its first node. In a running one, `hivemind region create NAME --state-machine` adds one.
+    /// The node can hold it if it is a [`voter`](Self::voter), or has its name as a [`region`](Self::region). Otherwise, it only sends requests.
     pub fn state_machine(mut self, initial: impl StateMachine) -> Self {
         self.state_machines.push(Installation::new(initial));
         self
@@ -379,6 +382,8 @@ impl NodeBuilder {
         self.groups.extend(Installation::into_groups(self.state_machines).map_err(NodeStartError::StateMachineName)?);
         if self.is_founder {
             let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
+let is_new = !matches!(&location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
+if is_new && !self.seeds.is_empty() { second_cluster::check_seeds(&authority, &self.seeds).await?; }
             self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
             self.settings.control.admission = AdmissionPolicy::Enrolled;
         }
@@ -534,6 +539,9 @@ impl NodeBuilder {
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         spawn_transfer_monitor(&node);
+if self.is_founder {
+node.tasks.supervise(&node.handle, "looks for another cluster", node.handle.clone(), |node| Box::pin(second_cluster::report_other_cluster(node.clone())));
+}
         if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
             let monitor = DiskMonitor { node: node.handle.clone(), folder: folder.clone(), cache_failure, record_files };
             node.tasks.supervise(&node.handle, "watches the disk", monitor, |monitor| Box::pin(monitor.run()));

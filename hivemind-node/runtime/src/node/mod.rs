@@ -12,6 +12,7 @@ mod local_sessions;
 mod membership;
 mod other_instance;
 mod reboot;
+mod second_cluster;
 mod seed_resolver;
 mod service_registration;
 mod startup;
@@ -63,6 +64,7 @@ impl Node {
     /// Configures the first node of a new cluster. It is a voter, and admits others with [`create_token`](NodeHandle::create_token).
     ///
     /// Only a start with an empty folder creates a cluster; later ones are the same member. So if the folder is lost, use [`Node::join`].
+    /// Name the other voters as [`seeds`](NodeBuilder::seeds): the node then refuses to create a second cluster while one of them runs.
     ///
     /// ```
     /// # use hivemind_runtime as hivemind_node;
