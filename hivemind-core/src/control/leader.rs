@@ -164,7 +164,8 @@ impl Leader {
     /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<ControlRefusal> {
         let state = &group.state().filter(|_| !self.irreplaceable.contains(&node))?.cluster_state;
-        state.regions().values().filter(|region| region.voters.contains(&node)).find_map(|region| {
+        state.regions().iter().filter(|(_, region)| region.voters.contains(&node)).find_map(|(group, region)| {
+let kind = group.kind();
             let name = &region.name;
             let is_alone = || state.hosts_of_region(region).all(|other| other == node || !state.can_vote_together(node, other));
             let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
@@ -173,7 +174,7 @@ impl Leader {
                 None => return None,
             };
             let reason =
-                format!("this host may have the last copy of the region {name}; first {advice}, or run `hivemind region delete {name}`");
+                format!("this host may have the last copy of the {kind} {name}; first {advice}, or run `hivemind region delete {name}`");
             Some(ControlRefusal::Invalid { reason })
         })
     }

@@ -38,12 +38,12 @@ impl Event {
             Event::CaChanged(CaChange::Announced { .. }) => "a new certificate authority was announced".to_owned(),
             Event::CaChanged(CaChange::KeyHeld { node, .. }) => format!("{} received the key of a certificate authority", name_of(*node)),
             Event::CaChanged(CaChange::Retired) => "the former certificate authority was retired".to_owned(),
-            Event::RegionChanged { region, .. } if region.voters.is_empty() => format!("the region {} waits for voters", region.name),
-            Event::RegionChanged { region, .. } => {
+            Event::RegionChanged { group, region, .. } if region.voters.is_empty() => format!("the {} {} waits for voters", group.kind(), region.name),
+            Event::RegionChanged { group, region, .. } => {
                 let voters: Vec<String> = region.voters.iter().map(|node| name_of(*node)).collect();
                 format!("the voters of the region {} are {}", region.name, voters.join(", "))
             }
-            Event::RegionDeleted { name, .. } => format!("the region {name} was deleted"),
+            Event::RegionDeleted { group, name, .. } => format!("the {} {name} was deleted", group.kind()),
             Event::AbsentHostEvicted { name, .. } => format!("{name} was evicted"),
             Event::GrantsSwitched { are_on } => format!("grants were switched {}", if *are_on { "on" } else { "off" }),
             Event::AdmissionChanged(AdmissionChange::TokenRevoked { id }) => format!("the join token {:.12} was revoked", id.to_string()),
