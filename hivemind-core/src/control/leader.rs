@@ -165,7 +165,7 @@ impl Leader {
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<ControlRefusal> {
         let state = &group.state().filter(|_| !self.irreplaceable.contains(&node))?.cluster_state;
         state.regions().iter().filter(|(_, region)| region.voters.contains(&node)).find_map(|(group, region)| {
-let kind = group.kind();
+            let kind = group.kind();
             let name = &region.name;
             let is_alone = || state.hosts_of_region(region).all(|other| other == node || !state.can_vote_together(node, other));
             let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {

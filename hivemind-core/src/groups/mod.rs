@@ -305,12 +305,12 @@ impl Groups {
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
         let Some(group) = self.groups.get_mut(&id) else {
-// Silence would leave the outcome of a command open, so a group without a replica refuses it.
-if id.is_state_machine() && !id.is_created_region() && message.is_open_to_members() {
-let mut absent = self.environment.new_group(self.state_machine(id, ""));
-absent.handle_message(from, message, ctx)?;
-absent.process(ctx);
-}
+            // Silence would leave the outcome of a command open, so a group without a replica refuses it.
+            if id.is_state_machine() && !id.is_created_region() && message.is_open_to_members() {
+                let mut absent = self.environment.new_group(self.state_machine(id, ""));
+                absent.handle_message(from, message, ctx)?;
+                absent.process(ctx);
+            }
             // The sender may know earlier that a region was created, or later that it was deleted.
             return if id.is_created_region() || id.is_state_machine() {
                 Ok(())

@@ -440,7 +440,7 @@ impl Network {
             settings.set_location(Some(&Location::new(site.clone(), node.nat_mappings.is_some())));
         }
         let mut groups = if has_region { vec![Region::global()] } else { Vec::new() };
-        if runs_program && matches!(node.node_kind, NodeKind::RegionHost | NodeKind::RegionVoter) {
+        if runs_program && matches!(node.node_kind, NodeKind::RegionHost | NodeKind::RegionVoter | NodeKind::VotingHost) {
             groups.push(KeySet::installed());
         }
         let roles = match node.node_kind {

@@ -14,7 +14,9 @@ impl ClusterState {
     /// The regions of records whose voters are all in the site of a host. `global` is never among them.
     pub fn local_regions(&self, node: NodeId) -> impl Iterator<Item = &RegionInfo> {
         let site = self.site_of(node);
-        site.into_iter().flat_map(move |site| self.record_regions().map(|(_, region)| region).filter(move |region| self.site_of_region(region) == Some(site)))
+        site.into_iter().flat_map(move |site| {
+            self.record_regions().map(|(_, region)| region).filter(move |region| self.site_of_region(region) == Some(site))
+        })
     }
 
     /// The region with this name, if it is among the [local regions](ClusterState::local_regions) of a host.

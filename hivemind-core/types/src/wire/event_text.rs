@@ -38,7 +38,9 @@ impl Event {
             Event::CaChanged(CaChange::Announced { .. }) => "a new certificate authority was announced".to_owned(),
             Event::CaChanged(CaChange::KeyHeld { node, .. }) => format!("{} received the key of a certificate authority", name_of(*node)),
             Event::CaChanged(CaChange::Retired) => "the former certificate authority was retired".to_owned(),
-            Event::RegionChanged { group, region, .. } if region.voters.is_empty() => format!("the {} {} waits for voters", group.kind(), region.name),
+            Event::RegionChanged { group, region, .. } if region.voters.is_empty() => {
+                format!("the {} {} waits for voters", group.kind(), region.name)
+            }
             Event::RegionChanged { group, region, .. } => {
                 let voters: Vec<String> = region.voters.iter().map(|node| name_of(*node)).collect();
                 format!("the voters of the region {} are {}", region.name, voters.join(", "))

@@ -66,17 +66,19 @@ pub async fn check_reachable(identity: &NodeIdentity, address: SocketAddr) -> Re
 
 /// The first of these addresses at which a node answers that is not in the cluster of `authority`.
 pub(crate) async fn find_other_cluster(authority: &CertificateAuthority, addresses: Vec<SocketAddr>) -> Option<SocketAddr> {
-let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint())).ok()?.for_short_waits());
-let mut requests = tokio::task::JoinSet::new();
-for address in addresses {
-let client = Arc::clone(&client);
-// Not supervised: it ends with this function.
-requests.spawn(async move { (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address) });
-}
-while let Some(answer) = requests.join_next().await {
-if let Ok(Some(address)) = answer { return Some(address); }
-}
-None
+    let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint())).ok()?.for_short_waits());
+    let mut requests = tokio::task::JoinSet::new();
+    for address in addresses {
+        let client = Arc::clone(&client);
+        // Not supervised: it ends with this function.
+        requests.spawn(async move { (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address) });
+    }
+    while let Some(answer) = requests.join_next().await {
+        if let Ok(Some(address)) = answer {
+            return Some(address);
+        }
+    }
+    None
 }
 
 /// Whether the member with this key answers at an address. The timeout grows with `round_trip`.

@@ -382,8 +382,10 @@ impl NodeBuilder {
         self.groups.extend(Installation::into_groups(self.state_machines).map_err(NodeStartError::StateMachineName)?);
         if self.is_founder {
             let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
-let is_new = !matches!(&location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
-if is_new && !self.seeds.is_empty() { second_cluster::check_seeds(&authority, &self.seeds).await?; }
+            let is_new = !matches!(&location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
+            if is_new && !self.seeds.is_empty() {
+                second_cluster::check_seeds(&authority, &self.seeds).await?;
+            }
             self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
             self.settings.control.admission = AdmissionPolicy::Enrolled;
         }
@@ -539,9 +541,11 @@ if is_new && !self.seeds.is_empty() { second_cluster::check_seeds(&authority, &s
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         spawn_transfer_monitor(&node);
-if self.is_founder {
-node.tasks.supervise(&node.handle, "looks for another cluster", node.handle.clone(), |node| Box::pin(second_cluster::report_other_cluster(node.clone())));
-}
+        if self.is_founder {
+            node.tasks.supervise(&node.handle, "looks for another cluster", node.handle.clone(), |node| {
+                Box::pin(second_cluster::report_other_cluster(node.clone()))
+            });
+        }
         if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
             let monitor = DiskMonitor { node: node.handle.clone(), folder: folder.clone(), cache_failure, record_files };
             node.tasks.supervise(&node.handle, "watches the disk", monitor, |monitor| Box::pin(monitor.run()));

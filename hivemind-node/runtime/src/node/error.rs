@@ -119,12 +119,14 @@ pub enum NodeStartError {
         /// The address of the running node.
         address: SocketAddr,
     },
-/// [`Node::create`](super::Node::create) has an empty data folder, but one of its seeds is a member of a cluster.
-#[error("the seed {address} is a member of a cluster, so this node creates no second one; if its data folder is lost, use `Node::join` with a new token")]
-ClusterExists {
-/// The address of that seed.
-address: SocketAddr,
-},
+    /// [`Node::create`](super::Node::create) has an empty data folder, but one of its seeds is a member of a cluster.
+    #[error(
+        "the seed {address} is a member of a cluster, so this node creates no second one; if its data folder is lost, use `Node::join` with a new token"
+    )]
+    ClusterExists {
+        /// The address of that seed.
+        address: SocketAddr,
+    },
     /// The node has no certificate and could not obtain one.
     #[error(transparent)]
     Enroll(#[from] EnrollError),

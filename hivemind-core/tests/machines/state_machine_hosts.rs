@@ -1,0 +1,233 @@
+//! Which members hold the state machine of a program, and how one of version 0.1.2 becomes a region.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use hivemind_core::ids::RequestId;
+use hivemind_core::keys::Keys as _;
+use hivemind_core::machine::{Input, Reply};
+use hivemind_core::message::GroupOutcome;
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::feature::{self, FeatureName};
+use hivemind_core::wire::region::{MAX_REGIONS, RegionName};
+
+use crate::content::{Content, KeySet};
+use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
+use crate::recovery::recover;
+use crate::regions::{cluster_of, commit, eu, propose, region, voters};
+
+/// It may vote in the cluster, and installs the state machine without the role of its region.
+const PROGRAM: NodeKind = NodeKind::VotingHost;
+const PROGRAMS: [&str; 3] = ["p1", "p2", "p3"];
+
+/// A cluster of three programs, with the key `a`.
+fn programs_in(mut net: Network) -> Network {
+    net.settings.control.recovery_key = Some(keys_of("recovery").public());
+    net.bootstrap("p1", PROGRAM);
+    assert!(put(&mut net, "p1", "a"));
+    for name in ["p2", "p3"] {
+        net.start(name, PROGRAM, &["p1"]);
+        net.run(seconds(4));
+    }
+    net
+}
+
+fn programs() -> Network {
+    programs_in(Content::StateMachine.network())
+}
+
+/// The same after an upgrade from version 0.1.2, before its feature is enabled.
+fn upgraded_programs() -> Network {
+    let mut net = Content::StateMachine.network();
+    net.settings.features.retain(|name| name.as_str() != feature::V0_1_3);
+    let mut net = programs_in(net);
+    net.settings.features = feature::known();
+    for name in PROGRAMS {
+        net.restart(name);
+        net.run(seconds(4));
+    }
+    assert_eq!(region(&net, "p1"), None);
+    net
+}
+
+fn enable() -> ControlOperation {
+    ControlOperation::EnableFeature { feature: FeatureName::new(feature::V0_1_3).expect("a valid name") }
+}
+
+fn put(net: &mut Network, at: &str, key: &str) -> bool {
+    KeySet::put(net, at, KeySet::group(), key)
+}
+
+fn keys(net: &mut Network, at: &str) -> Vec<String> {
+    KeySet::keys(net, at, KeySet::group(), true).expect("it answers")
+}
+
+#[track_caller]
+fn assert_voters(net: &Network, expected: &[&str]) {
+    assert_eq!(Vec::from_iter(voters(net, expected[0])), expected);
+    assert!(region(net, expected[0]).expect("it exists").1.is_settled());
+}
+
+fn has_problem(net: &Network, at: &str, text: &str) -> bool {
+    net.machine(at).status().problems.iter().any(|problem| problem.finding.message.contains(text))
+}
+
+#[test]
+fn the_state_machine_of_the_first_node_follows_the_voters_of_the_cluster() {
+    let mut net = Content::StateMachine.network();
+    net.settings.control.voters = 5;
+    let mut net = programs_in(net);
+    assert_voters(&net, &PROGRAMS);
+    for name in ["p4", "p5"] {
+        net.start(name, PROGRAM, &["p1"]);
+    }
+    net.run(seconds(10));
+    assert_voters(&net, &["p1", "p2", "p3", "p4", "p5"]);
+    assert_eq!(keys(&mut net, "p5"), ["a"]);
+}
+
+#[test]
+fn only_a_program_takes_the_vote_of_a_dead_program() {
+    let mut net = programs();
+    net.daemons.insert("d1".into());
+    net.start("d1", NodeKind::RegionVoter, &["p1"]);
+    net.kill("p3");
+    net.run(net.settings.control.replace_after + seconds(30));
+    assert!(net.machine("p1").view().unwrap().cluster_state.is_voter(net.node("d1")));
+    assert_voters(&net, &PROGRAMS);
+
+    net.start("p4", PROGRAM, &["p1"]);
+    net.run(seconds(15));
+    assert_voters(&net, &["p1", "p2", "p4"]);
+    assert!(net.machine("p4").view().unwrap().cluster_state.is_full(), "it checks the grants of all members");
+    net.kill("p1");
+    net.run(seconds(5));
+    assert_eq!(keys(&mut net, "p4"), ["a"]);
+}
+
+#[test]
+fn a_plain_host_gets_no_state_machine_by_its_own_word() {
+    let mut net = programs();
+    net.start("h1", NodeKind::Host, &["p1"]);
+    net.run(seconds(2));
+    let node = net.node("h1");
+    net.propose("h1", 1, ControlOperation::DeclareStateMachines { node, names: BTreeSet::from([eu()]) });
+    net.run_checked(seconds(3), |net| assert!(!net.machine("p1").view().unwrap().cluster_state.has_installed(node, &eu())));
+
+    let adoption = ControlOperation::AdoptStateMachine { node, name: RegionName::new("us").unwrap(), voters: BTreeSet::from([node]) };
+    let recovery = ControlOperation::RecoverRegion { node, group: region(&net, "h1").unwrap().0 };
+    for operation in [adoption, recovery] {
+        assert!(matches!(propose(&mut net, "h1", operation), Outcome::Refused(_)));
+    }
+}
+
+#[test]
+fn a_daemon_on_the_folder_of_a_program_keeps_its_log_and_its_place() {
+    let mut net = programs();
+    let (group, _) = region(&net, "p3").unwrap();
+    let log = net.disk("p3").take_log(group).expect("it is a voter");
+    net.daemons.insert("p3".into());
+    net.restart("p3");
+    net.run(net.settings.control.replace_after + seconds(20));
+    assert!(put(&mut net, "p1", "b"));
+    assert!(has_problem(&net, "p3", "without its program"));
+    assert_eq!(net.disk("p3").take_log(group), Some(log));
+
+    net.daemons.clear();
+    net.kill("p1");
+    net.restart("p3");
+    net.run(seconds(10));
+    assert_eq!(keys(&mut net, "p3"), ["a", "b"]);
+}
+
+#[test]
+fn a_state_machine_that_is_added_later_is_a_problem_until_it_is_created() {
+    let mut net = cluster_of(Content::StateMachine.network(), &["r1"]);
+    let request = RequestId(1);
+    net.handle("r1", Input::ProposeToGroup { request, group: KeySet::group(), command: b"early".to_vec().into() });
+    net.run(seconds(20));
+    assert!(matches!(net.nodes["r1"].replies[&request], Reply::GroupOutcome(GroupOutcome::NoLeader)));
+    assert!(has_problem(&net, "r1", "hivemind region create eu --state-machine"));
+
+    // It does not count among the regions of records.
+    for number in 0..MAX_REGIONS as u64 {
+        net.propose("v1", number, ControlOperation::CreateRegion { name: RegionName::new(&format!("r{number}")).unwrap(), voters: 1 });
+    }
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 1 });
+    assert!(put(&mut net, "r1", "a"));
+    assert_eq!(keys(&mut net, "r1"), ["a"]);
+    assert_eq!(net.machine("r1").status().problems, []);
+}
+
+#[test]
+fn a_recovery_of_the_cluster_continues_the_state_machine_of_its_voters() {
+    for mut net in [programs(), upgraded_programs()] {
+        net.kill("p1");
+        net.kill("p2");
+        net.run(seconds(20));
+        recover(&mut net, "p3", Some("recovery")).unwrap();
+        assert!(put(&mut net, "p3", "b"));
+        net.restart("p1");
+        net.restart("p2");
+        net.run(seconds(40));
+        net.kill("p3");
+        net.run(seconds(5));
+        assert_eq!(keys(&mut net, "p1"), ["a", "b"]);
+    }
+}
+
+#[test]
+fn each_command_during_the_adoption_is_applied_once() {
+    const COMMANDS: u64 = 1_500;
+    let mut net = upgraded_programs();
+    net.propose("p1", COMMANDS, enable());
+    for number in 0..COMMANDS {
+        net.handle("p2", Input::ProposeToGroup { request: RequestId(number), group: KeySet::group(), command: b"b".to_vec().into() });
+        net.run(Duration::from_millis(1));
+    }
+    assert!(region(&net, "p2").is_some(), "the commands cover the adoption");
+    net.run(seconds(10));
+    assert_voters(&net, &PROGRAMS);
+    for name in PROGRAMS {
+        assert_eq!(net.machine(name).group_data::<KeySet>(KeySet::group()).unwrap().revision, 1 + COMMANDS);
+    }
+}
+
+#[test]
+fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
+    for syncs in 0..6 {
+        let mut net = upgraded_programs();
+        net.propose("p1", 1, enable());
+        let end = net.now + seconds(5);
+        while region(&net, "p1").is_none() {
+            assert!(net.now < end, "it is not adopted");
+            net.run(SYNC);
+        }
+        net.run(SYNC * syncs);
+        for name in PROGRAMS {
+            net.restart(name);
+        }
+        net.run(seconds(10));
+        assert_eq!(keys(&mut net, "p1"), ["a"]);
+        assert_voters(&net, &PROGRAMS);
+        for name in PROGRAMS {
+            assert_eq!(net.disk(name).take_log(KeySet::group()).and_then(|log| log.snapshot), None, "{name} after {syncs}");
+        }
+    }
+}
+
+#[test]
+fn a_voter_that_was_down_during_the_adoption_returns_with_its_vote() {
+    let mut net = upgraded_programs();
+    let node = net.node("p3");
+    net.kill("p3");
+    net.run(seconds(4));
+    commit(&mut net, "p1", enable());
+    assert!(put(&mut net, "p1", "b"));
+    net.kill("p1");
+    net.restart("p3");
+    net.run(seconds(10));
+    assert_eq!(keys(&mut net, "p3"), ["a", "b"]);
+    assert_eq!(net.node("p3"), node);
+}
