@@ -32,7 +32,7 @@ use crate::timers::Timer;
 use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{LeaveReason, VotingStatus};
-use crate::wire::region::RegionName;
+use crate::wire::region::{RegionInfo, RegionName};
 
 /// The interval of reviews, in ticks of Raft.
 const REVIEW_TICKS: u32 = 4;
@@ -164,13 +164,15 @@ impl Leader {
     /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<ControlRefusal> {
         let state = &group.state().filter(|_| !self.irreplaceable.contains(&node))?.cluster_state;
-        state.regions().iter().filter(|(_, region)| region.voters.contains(&node)).find_map(|(group, region)| {
+        // A daemon holds the copy of a state machine until a host has started with it.
+        let holds_copy = |region: &RegionInfo| region.reported.is_empty() && region.leaving.contains(&node) && !state.has_failed(node);
+        state.regions().iter().filter(|(_, region)| region.voters.contains(&node) || holds_copy(region)).find_map(|(group, region)| {
             let kind = group.kind();
             let name = &region.name;
             let is_alone = || state.hosts_of_region(region).all(|other| other == node || !state.can_vote_together(node, other));
             let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
                 Some(_) => format!("run `hivemind region recover {name}` on it, and let another host take part"),
-                None if region.voters.len() == 1 && is_alone() => "let another host take part".to_owned(),
+                None if holds_copy(region) || (region.voters.len() == 1 && is_alone()) => "let another host take part".to_owned(),
                 None => return None,
             };
             let reason =

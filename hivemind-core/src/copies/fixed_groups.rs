@@ -22,7 +22,7 @@ use crate::wire::feature;
 use crate::wire::region::{MAX_REGION_VOTERS, RegionInfo, RegionName};
 
 impl RegionCopies {
-    /// Ends the fixed groups whose state machines are regions. Their logs wait like those that the node has found on disk.
+    /// Ends the fixed groups whose state machines are regions. Their logs wait like the logs that the node has found on disk.
     pub(super) fn close_fixed_groups(&mut self, state: &ClusterState, host: &mut HostAccess<'_>) {
         host.groups.locate_programs(state);
         for name in host.groups.programs() {
@@ -93,7 +93,7 @@ pub(super) fn adoption(name: RegionName, state: &ClusterState, host: &HostView<'
     let groups = host.groups.overview();
     let configuration = groups.configuration(fixed)?;
     let is_stable_leader = groups.leader(fixed) == Some(host.node) && configuration.outgoing.is_empty();
-    // Only a region can be recovered by itself. But this copy may also be the rest of one that was adopted and deleted.
+    // Only a region can be recovered by itself. But this copy may also be the rest of a group that was adopted and deleted.
     let needs_recovery =
         groups.time_without_leader(fixed, host.now)? >= host.settings.control.degraded_after && !state.is_deleted_region(&name, fixed);
     let voters = configuration.incoming;

@@ -35,8 +35,8 @@ fn continue_program(folder: &'static str) {
     machine.perform(&Release(folder).read("scenarios/cluster.jsonl"));
 
     // The program runs until its input ends, so the feature makes a region of a running state machine.
-    let adoption = "exec 3> >(as-host ledger /run/ledger1/data > stock); export HIVEMIND_DATA_DIR=/run/ledger1/data
-        timeout 30 bash -c 'until as-host hivemind features enable --all && as-host hivemind region show ledger; do sleep 0.2; done'
+    let adoption = "exec 3> >(as-host ledger /run/ledger1/data > stock)
+        timeout 30 bash -c 'until on ledger1 features enable --all && on ledger1 region show ledger; do sleep 0.2; done'
         echo 'desks 3' >&3; exec 3>&-; wait $!";
     let stock = "as-host ledger /run/ledger1/data < /dev/null";
     let mut expected: serde_json::Value = serde_json::from_str(&machine.run(stock).success()).unwrap();

@@ -32,7 +32,7 @@ pub(super) fn declare(cluster_state: &ClusterState, node: NodeId, names: &BTreeS
 pub(super) fn adopt(cluster_state: &ClusterState, node: NodeId, name: &RegionName, reported: &BTreeSet<NodeId>) -> DetailedDecision {
     cluster_state.require_feature(Some(V0_1_3))?;
     // Any other host would get a region by its own word.
-    if !cluster_state.require_member(node)?.voter_eligible {
+    if !cluster_state.is_voter(node) {
         return Err(ControlRefusal::NotAVoter);
     }
     if cluster_state.region(name).is_some() || !reported.contains(&node) {

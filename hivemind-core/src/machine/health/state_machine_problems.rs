@@ -51,7 +51,7 @@ fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -
     })
 }
 
-/// Until a state machine is a region, it needs its program on each voter of the cluster. Its leader reports one that lacks it.
+/// Until a state machine is a region, it needs its program on each voter of the cluster. Its leader reports a voter without it.
 fn voter_without_copy(own: NodeId, name: &RegionName, groups: &Groups, state: &ClusterState) -> Option<String> {
     let fixed = GroupId::of_state_machine(name.as_str());
     if groups.overview().leader(fixed) != Some(own) {

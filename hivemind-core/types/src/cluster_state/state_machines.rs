@@ -24,7 +24,7 @@ const TOLERANT_SIZE: usize = 3;
 pub(super) struct StateMachines {
     #[serde(with = "imbl_serde::map")]
     pub(super) installed: OrdMap<NodeId, BTreeSet<RegionName>>,
-    /// Those that follow the voters of the cluster, each with its first group.
+    /// The state machines that follow the voters of the cluster, each with its first group.
     #[serde(with = "imbl_serde::map")]
     pub(super) following: OrdMap<RegionName, GroupId>,
 }
@@ -40,7 +40,7 @@ impl ClusterState {
         self.region(name).is_some_and(|(group, _)| group.is_state_machine())
     }
 
-    /// Whether a member has installed a state machine. The cluster does not know that of a member that only sends requests.
+    /// Whether a member has installed a state machine. False for a member that only sends requests.
     pub fn has_installed(&self, node: NodeId, name: &RegionName) -> bool {
         self.state_machines.installed.get(&node).is_some_and(|names| names.contains(name))
     }

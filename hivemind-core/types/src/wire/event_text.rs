@@ -43,7 +43,7 @@ impl Event {
             }
             Event::RegionChanged { group, region, .. } => {
                 let voters: Vec<String> = region.voters.iter().map(|node| name_of(*node)).collect();
-                format!("the voters of the region {} are {}", region.name, voters.join(", "))
+                format!("the voters of the {} {} are {}", group.kind(), region.name, voters.join(", "))
             }
             Event::RegionDeleted { group, name, .. } => format!("the {} {name} was deleted", group.kind()),
             Event::AbsentHostEvicted { name, .. } => format!("{name} was evicted"),
