@@ -642,4 +642,6 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 }
 
 #[cfg(test)]
+mod program_tests;
+#[cfg(test)]
 mod tests;

@@ -41,11 +41,13 @@ pub(super) struct SnapshotJobs {
     cost: Duration,
     /// Why the last job gave no snapshot.
     pub(super) failure: Option<String>,
+    /// See [`RaftGroup::keep_short_log`](super::RaftGroup::keep_short_log).
+    pub(super) keeps_short_log: bool,
 }
 
 impl SnapshotJobs {
     pub(super) fn new(now: Time) -> Self {
-        SnapshotJobs { unstarted: None, running: None, ended_at: now, cost: Duration::ZERO, failure: None }
+        SnapshotJobs { unstarted: None, running: None, ended_at: now, cost: Duration::ZERO, failure: None, keeps_short_log: false }
     }
 
     /// The last entry that the coming snapshot covers.
@@ -64,7 +66,7 @@ impl SnapshotJobs {
         }
         is_urgent
             || (is_log_long && (pause >= self.cost * PAUSE_FACTOR || entry_bytes >= MAX_PAUSED_BYTES))
-            || pause >= REVIEW_INTERVAL.max(self.cost * REVIEW_FACTOR)
+            || (!self.keeps_short_log && pause >= REVIEW_INTERVAL.max(self.cost * REVIEW_FACTOR))
     }
 
     /// `term` is that of the entry `index`. It is `None` if the snapshot is only for a follower, and will not be stored.

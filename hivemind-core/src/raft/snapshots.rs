@@ -214,6 +214,26 @@ impl<S: StateMachine> RaftGroup<S> {
         self.snapshot_jobs.discard();
     }
 
+    /// The next snapshot does not wait for a long log, nor for the pause after the last one.
+    pub(crate) fn request_snapshot(&mut self) {
+        self.renewal.is_due = true;
+    }
+
+    /// Whether a durable snapshot covers all committed entries.
+    pub(crate) fn has_nothing_to_replay(&self) -> bool {
+        self.raft.snapshot_index() >= self.raft.commit_index() && !self.raft.has_pending_writes()
+    }
+
+    /// Why the last snapshot of a program's state has failed.
+    pub(crate) fn snapshot_failure(&self) -> Option<&str> {
+        self.snapshot_jobs.failure.as_deref()
+    }
+
+    /// While this is set, the state of a program gets no snapshot just because time has passed.
+    pub(crate) fn keep_short_log(&mut self, keeps_log: bool) {
+        self.snapshot_jobs.keeps_short_log = keeps_log;
+    }
+
     /// A job that the owner must run.
     pub(crate) fn take_job(&mut self) -> Option<Job> {
         self.snapshot_jobs.unstarted.take()

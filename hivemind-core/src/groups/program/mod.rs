@@ -138,6 +138,8 @@ impl ProgramRunner {
     /// Ends the turn of the queries, and lets another voter lead if the job hangs.
     pub(super) fn tick<D: ReplicatedData>(&mut self, group: &mut Group<D>, outputs: &mut Outputs, ctx: &mut Context<'_>) {
         self.ticked_at = Some(ctx.now.time);
+        // If a replay has changed results, the former program can still get them back from the log.
+        group.keep_short_log(group.state().is_some_and(|state| state.contradicts(ctx.node)));
         let job_time = self.job_time(ctx.now.time);
         if let Some(batch) = &mut self.batch {
             batch.close(&mut self.queries, outputs);

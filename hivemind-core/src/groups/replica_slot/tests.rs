@@ -10,10 +10,11 @@ use crate::groups::channel::{Batch, BatchOutcome};
 use crate::message::{GroupMessage, Message};
 use crate::regions::Region;
 
-type Voter = (ReplicaSlot<Region>, TestContext);
+pub(super) type Voter<D = Region> = (ReplicaSlot<D>, TestContext);
 
-/// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`.
-fn tick(voters: &mut [Voter]) {
+/// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`. Returns the other outputs.
+pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOutput> {
+    let mut others = Vec::new();
     for (replica, test) in voters.iter_mut() {
         test.now.time = test.now.time + test.settings.raft.tick;
         replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new(), name: String::new() }, &mut test.ctx());
@@ -24,6 +25,8 @@ fn tick(voters: &mut [Voter]) {
         for output in replica.take_outputs() {
             if let ReplicaOutput::Persist { number, .. } = output {
                 replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx());
+            } else {
+                others.push(output);
             }
         }
         let from = test.node;
@@ -36,13 +39,19 @@ fn tick(voters: &mut [Voter]) {
             }
         }
     }
+others
 }
 
 fn leader_and_follower() -> [Voter; 2] {
-    let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), Region::new()), TestContext::new(number)));
+    voters_of(&Region::new())
+}
+
+/// A leader and its follower.
+pub(super) fn voters_of<D: ReplicatedData>(data: &D) -> [Voter<D>; 2] {
+    let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), data.clone()), TestContext::new(number)));
     let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
     voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
-    (0..50).for_each(|_| tick(&mut voters));
+    for _ in 0..50 { tick(&mut voters); }
     voters.sort_by_key(|(replica, _)| replica.status().leader != replica.status().node);
     voters
 }
