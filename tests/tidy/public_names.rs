@@ -15,7 +15,7 @@ const ROOT: &str = "
     Location OtherSiteError SiteName SiteNameError
     CredentialId CredentialSecret Grant Grants JoinTokenRequest Label NewCredential NodePermissions Right RolePermissions SecretCreationError
     Replicated StateMachine StateMachineError http
-    CommandContext StateMachineVersion Timestamp
+    CommandContext StateMachineVersion StateWatch Timestamp
     StopReason Timing TokenError TokenFileError TransportStats Validity View ViewChanges client runs testing
 ";
 

@@ -44,7 +44,7 @@ pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
 pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;
-pub use state_machine::{Replicated, StateMachine, StateMachineError, StateMachineVersion};
+pub use state_machine::{Replicated, StateMachine, StateMachineError, StateMachineVersion, StateWatch};
 
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]

@@ -13,6 +13,7 @@ mod parsers;
 mod regions;
 mod released_code;
 mod state_machine_versions;
+mod state_machine_code;
 mod state_machines;
 mod testing_api;
 mod transport;

@@ -1,8 +1,11 @@
 //! A state machine of a program, which the voters replicate in a Raft group of its own.
 
+mod cell;
+mod json;
 mod replica;
 mod replicated;
 mod version;
+mod watch;
 
 use hivemind_core::groups::CommandContext;
 use serde::Serialize;
@@ -11,12 +14,13 @@ use serde::de::DeserializeOwned;
 pub(crate) use self::replica::Installation;
 pub use self::replicated::{Replicated, StateMachineError};
 pub use self::version::StateMachineVersion;
+pub use self::watch::StateWatch;
 
 /// Data that all voters keep, and change by the same commands in the same order. The node does the rest: elections, the log on disk,
 /// snapshots, and the replacement of a voter that fails.
 ///
 /// Install it with [`NodeBuilder::state_machine`](crate::NodeBuilder::state_machine), and use it with [`replicated`](crate::NodeHandle::replicated).
-/// Commands, queries and their results travel as JSON. The node clones the state every few seconds, so keep a large one in persistent collections.
+/// Commands, queries and their results travel as JSON. The node clones the state only for a snapshot.
 ///
 /// ```
 /// # use hivemind_runtime as hivemind_node;
@@ -95,10 +99,10 @@ pub trait StateMachine: Clone + Send + 'static {
     /// then, the former program must be able to restore the snapshots of this one.
     fn begin_version(&mut self, _version: u32) {}
 
-    /// Answers a query.
+    /// Answers a query. It may be slow, but the commands on this voter wait meanwhile. A panic fails only this query.
     fn query(&self, query: Self::Query) -> Self::Output;
 
-    /// Encodes the whole state.
+    /// Encodes the whole state, in at most 1 GiB. It runs on a clone, so commands go on meanwhile.
     fn snapshot(&self) -> Vec<u8>;
 
     /// Decodes a snapshot, also one of an earlier version of the program. With `None`, this voter keeps its data, but does not use it.

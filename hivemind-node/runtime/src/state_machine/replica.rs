@@ -3,22 +3,22 @@
 use bytes::Bytes;
 use hivemind_core::groups::{Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError};
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{dropped_values, json_hash};
+use hivemind_core::internal::{GRANTED_STREAM, dropped_values, json_hash};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::region::RegionName;
+use hivemind_types::caught_panic::catch_panic;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::StateMachine;
+use super::cell::StateCell;
+use super::{StateMachine, json};
 
 pub(super) const MAX_QUERY_BYTES: usize = 32 << 10;
 /// Voters remember this much of the result of a command.
 const MAX_RESULT_BYTES: usize = 4 << 10;
 const MAX_ANSWER_BYTES: usize = (1 << 20) + 16;
-/// The stream that a grant must cover. Its region is the name of the state machine.
-const GRANTED_STREAM: &str = "state";
 
 /// The machine passes the requests for this id to the group that the state machine has now.
 pub(super) fn group_of(name: &str) -> GroupId {
@@ -35,7 +35,7 @@ pub(crate) struct Installation {
 impl Installation {
     pub(crate) fn new<M: StateMachine>(initial: M) -> Self {
         let region = RegionName::new(M::NAME).ok().filter(|name| !name.is_global());
-        Installation { name: M::NAME, group: region.map(|region| InstalledGroup::state_machine(region, Replica(initial))) }
+        Installation { name: M::NAME, group: region.map(|region| InstalledGroup::state_machine(region, Replica(StateCell::new(initial)))) }
     }
 
     /// The groups, or the name that cannot be used.
@@ -56,6 +56,12 @@ pub(super) enum Reply<T> {
     Error(String),
 }
 
+fn encode_output(output: impl Serialize) -> Result<Vec<u8>, String> {
+    let encoded = json::encode(&Reply::Output(&output));
+    let _result_is_complete = catch_panic(|| drop(output));
+    encoded
+}
+
 /// An encoded [`Reply`], or one with the reason why that cannot be sent.
 fn limit_reply(encoded: Result<Vec<u8>, String>, limit: usize) -> Vec<u8> {
     let error = match encoded {
@@ -67,8 +73,8 @@ fn limit_reply(encoded: Result<Vec<u8>, String>, limit: usize) -> Vec<u8> {
 }
 
 impl<T: DeserializeOwned> Reply<T> {
-    pub(super) fn parse(json: &[u8]) -> Result<T, String> {
-        match serde_json::from_slice(json) {
+    pub(super) fn parse(encoded: &[u8]) -> Result<T, String> {
+        match json::decode(encoded) {
             Ok(Reply::Output(output)) => Ok(output),
             Ok(Reply::Error(error)) => Err(error),
             Err(error) => Err(format!("this program cannot parse the result: {error}")),
@@ -77,7 +83,15 @@ impl<T: DeserializeOwned> Reply<T> {
 }
 
 #[derive(Clone)]
-struct Replica<M>(M);
+struct Replica<M: StateMachine>(StateCell<M>);
+
+impl<M: StateMachine> Replica<M> {
+    fn run_query(&self, query: &[u8], access: &Access<'_>) -> Result<M::Output, String> {
+        access.check(Right::Read, GRANTED_STREAM).map_err(|denial| denial.to_string())?;
+        let query = json::decode(query).map_err(|error| format!("a voter cannot parse the query: {error}"))?;
+        catch_panic(|| self.0.read(|state| state.query(query))).map_err(|message| format!("the query panicked: {message}"))
+    }
+}
 
 impl<M: StateMachine> ReplicatedData for Replica<M> {
     const KIND: &'static str = "the state machine";
@@ -94,7 +108,14 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
         if max_bytes == 0 {
             return Err(GroupOutcome::NoDiskSpace);
         }
-        serde_json::from_slice::<M::Command>(command).map(drop).map_err(|_| GroupOutcome::Invalid)
+        // In the log, a command whose parser panics would stop each voter.
+        match catch_panic(|| serde_json::from_slice::<M::Command>(command).map(drop)) {
+            Ok(parsed) => parsed.map_err(|_| GroupOutcome::Invalid),
+            Err(message) => {
+                // The refusal can become part of an entry, so it must be short.
+                Err(GroupOutcome::Denied { result: format!("the leader panicked while it parsed the command: {message:.200}").into() })
+            }
+        }
     }
 
     fn apply(&mut self, _command: &[u8], _time: Timestamp) -> Vec<u8> {
@@ -106,33 +127,36 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
         let command: M::Command =
             serde_json::from_slice(sent).expect("this version of the program must know each command that the leader knows");
         // A voter that ignores a field can get another state, although its result is the same.
-        let dropped = serde_json::to_vec(&command).map_or(0, |parsed| dropped_values(sent, &parsed));
-        let result = serde_json::to_vec(&Reply::Output(self.0.apply_with(command, context))).map_err(|error| error.to_string());
+        let dropped = json::encode(&command).map_or(0, |parsed| dropped_values(sent, &parsed));
+        let result = encode_output(self.0.change(|state| state.apply_with(command, context)));
         // The text of an error can depend on the order of a map.
         let hash = result.as_deref().map_or(0, json_hash);
         (limit_reply(result, MAX_RESULT_BYTES), hash.wrapping_add(dropped))
     }
 
     fn begin_version(&mut self, version: u32) {
-        self.0.begin_version(version);
+        self.0.change(|state| state.begin_version(version));
     }
 
     fn answer(&self, query: &mut Bytes, _may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
-        let reply = match (access.check(Right::Read, GRANTED_STREAM), serde_json::from_slice(query)) {
-            (Err(denial), _) => Reply::Error(denial.to_string()),
-            (_, Err(error)) => Reply::Error(format!("a voter cannot parse the query: {error}")),
-            (Ok(()), Ok(query)) => Reply::Output(self.0.query(query)),
+        // An error is an answer too. Without one, the sender would take the query to the next voter.
+        let encoded = match self.run_query(query, access) {
+            Ok(output) => encode_output(output),
+            Err(error) => json::encode(&Reply::<()>::Error(error)),
         };
-        Some(limit_reply(serde_json::to_vec(&reply).map_err(|error| error.to_string()), MAX_ANSWER_BYTES))
+        Some(limit_reply(encoded, MAX_ANSWER_BYTES))
     }
 
     fn encode_part(&self, _progress: &mut (), _budget: usize, bytes: &mut Vec<u8>) -> bool {
-        bytes.extend(self.0.snapshot());
+        self.0.append_snapshot(bytes);
         true
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        // The checksum was right, so another version of the program has written it. It must not count as damaged, and be replaced.
-        M::restore(bytes).map(Replica).ok_or(SnapshotError::Version { found: Some(u8::MAX), expected: 0 })
+        Ok(Replica(StateCell::of_snapshot(bytes)))
+    }
+
+    fn preparation(&self) -> Option<Box<dyn FnOnce() -> Result<(), String> + Send>> {
+        self.0.preparation()
     }
 }

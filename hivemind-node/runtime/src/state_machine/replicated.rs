@@ -10,7 +10,7 @@ use hivemind_core::wire::codec;
 use serde::Serialize;
 use thiserror::Error;
 
-use super::StateMachine;
+use super::{StateMachine, json};
 use super::replica::{MAX_QUERY_BYTES, Reply, group_of};
 use crate::handle::NodeHandle;
 
@@ -20,16 +20,16 @@ use crate::handle::NodeHandle;
 pub enum StateMachineError {
     /// The state machine has no leader, or too many requests. Nothing was changed.
     #[error(
-        "the state machine does not answer; try again. It needs a majority of the voters, and each node must install it from its first start"
+        "the state machine does not answer; try again. It must exist in the cluster, and a majority of its voters must run"
     )]
     Unavailable,
-    /// The request is invalid, too large, or not permitted. Nothing was changed.
+    /// The request is invalid, too large, or not permitted, or the query has panicked. Nothing was changed.
     #[error("{0}")]
     Refused(String),
     /// There was no answer in time.
     #[error("the state machine did not answer in time, so the command may have been applied or not; query it before you try again")]
     OutcomeUnknown,
-    /// The command was applied, but its result is too large, or has another type.
+    /// The command was applied, but its result is too large, has another type, or has no form in JSON.
     #[error("the command was applied, but {0}; do not send it again")]
     OutputLost(String),
 }
@@ -65,7 +65,7 @@ impl<M: StateMachine> Replicated<M> {
         let refusal = match self.node.send_command(group_of(M::NAME), command.into(), true).await {
             GroupOutcome::Applied { result, .. } => return Reply::parse(&result).map_err(StateMachineError::OutputLost),
             GroupOutcome::Unknown => return Err(StateMachineError::OutcomeUnknown),
-            GroupOutcome::NoLeader | GroupOutcome::Busy => return Err(StateMachineError::Unavailable),
+            GroupOutcome::NoLeader | GroupOutcome::Busy => return Err(self.unanswered()),
             GroupOutcome::Denied { result } => String::from_utf8_lossy(&result).into_owned(),
             GroupOutcome::TooLarge { bytes, limit } => format!("the command has {bytes} bytes; the limit is {limit}"),
             GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace => {
@@ -81,28 +81,49 @@ impl<M: StateMachine> Replicated<M> {
     /// # Errors
     /// [`StateMachineError::Unavailable`] and [`StateMachineError::Refused`].
     pub async fn query(&self, query: &M::Query) -> Result<M::Output, StateMachineError> {
-        let json = Bytes::from(to_json(query)?);
-        if json.len() > MAX_QUERY_BYTES {
-            return Err(StateMachineError::Refused(format!("the query has {} bytes; the limit is {MAX_QUERY_BYTES}", json.len())));
+        self.query_encoded(encode_query(query)?).await
+    }
+
+    pub(super) async fn query_encoded(&self, query: Bytes) -> Result<M::Output, StateMachineError> {
+        Reply::parse(&self.ask(query, true).await?).map_err(StateMachineError::Refused)
+    }
+
+    pub(super) async fn ask(&self, query: Bytes, is_linearizable: bool) -> Result<Bytes, StateMachineError> {
+        self.node.query_group(group_of(M::NAME), query.into(), is_linearizable).await.ok_or_else(|| self.unanswered())
+    }
+
+    /// Why no voter has taken a request.
+    fn unanswered(&self) -> StateMachineError {
+        let name = M::NAME;
+        let view = self.node.view();
+        if view.is_some_and(|view| view.cluster_state.record_regions().any(|(_, region)| region.name.as_str() == name)) {
+            return StateMachineError::Refused(format!("{name} is a region of records; give the state machine another name"));
         }
-        let reply = self.node.query_group(group_of(M::NAME), codec::encode(&json).into(), true).await;
-        Reply::parse(&reply.ok_or(StateMachineError::Unavailable)?).map_err(StateMachineError::Refused)
+        StateMachineError::Unavailable
     }
 
     /// The voter that leads the state machine. Only voters know it.
     pub async fn leader(&self) -> Option<NodeName> {
-        let leader = self.node.query(|machine| machine.groups().find(|status| status.group == group_of(M::NAME))?.leader).await.ok()??;
+        let leader = self.node.query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))?.leader).await.ok()??;
         Some(self.node.view()?.member(leader)?.name.clone())
     }
 
     /// The voters that keep the state. It survives the failure of fewer than half of them. Only voters know them.
     pub async fn voters(&self) -> Vec<NodeName> {
-        let status = self.node.query(|machine| machine.groups().find(|status| status.group == group_of(M::NAME))).await;
+        let status = self.node.query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))).await;
         let (Ok(Some(status)), Some(view)) = (status, self.node.view()) else { return Vec::new() };
         status.voters.into_iter().filter_map(|voter| Some(view.member(voter)?.name.clone())).collect()
     }
 }
 
+pub(super) fn encode_query(query: &impl Serialize) -> Result<Bytes, StateMachineError> {
+    let json = Bytes::from(to_json(query)?);
+    if json.len() > MAX_QUERY_BYTES {
+        return Err(StateMachineError::Refused(format!("the query has {} bytes; the limit is {MAX_QUERY_BYTES}", json.len())));
+    }
+    Ok(codec::encode(&json).into())
+}
+
 fn to_json(request: &impl Serialize) -> Result<Vec<u8>, StateMachineError> {
-    serde_json::to_vec(request).map_err(|error| StateMachineError::Refused(format!("the request has no form in JSON: {error}")))
+    json::encode(request).map_err(|error| StateMachineError::Refused(format!("the request has no form in JSON: {error}")))
 }
