@@ -37,7 +37,8 @@ pub use hivemind_runtime::testing;
 pub use hivemind_runtime::{
     AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest,
     MembershipError, NewCredential, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated,
-    RoleReport, SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError, StateMachineVersion, StateWatch, StopReason,
+    RoleReport, SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
+    StopReason,
 };
 #[doc(hidden)]
 pub use hivemind_runtime::{CaRotationError, CopyStatus, RecoveryKey, RecoveryStatement, RecoveryTextError};

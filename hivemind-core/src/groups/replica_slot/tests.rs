@@ -39,7 +39,7 @@ pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOut
             }
         }
     }
-others
+    others
 }
 
 fn leader_and_follower() -> [Voter; 2] {
@@ -51,7 +51,9 @@ pub(super) fn voters_of<D: ReplicatedData>(data: &D) -> [Voter<D>; 2] {
     let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), data.clone()), TestContext::new(number)));
     let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
     voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
-    for _ in 0..50 { tick(&mut voters); }
+    for _ in 0..50 {
+        tick(&mut voters);
+    }
     voters.sort_by_key(|(replica, _)| replica.status().leader != replica.status().node);
     voters
 }

@@ -48,7 +48,11 @@ impl Serializer for FloatCheck {
     type SerializeStructVariant = Self;
 
     fn serialize_f64(self, float: f64) -> Result<(), Error> {
-        if float.is_finite() { Ok(()) } else { Err(Error::custom(format!("it contains the float {float}, and only finite ones are allowed"))) }
+        if float.is_finite() {
+            Ok(())
+        } else {
+            Err(Error::custom(format!("it contains the float {float}, and only finite ones are allowed")))
+        }
     }
 
     fn serialize_f32(self, float: f32) -> Result<(), Error> {

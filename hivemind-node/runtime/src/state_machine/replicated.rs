@@ -10,8 +10,8 @@ use hivemind_core::wire::codec;
 use serde::Serialize;
 use thiserror::Error;
 
-use super::{StateMachine, json};
 use super::replica::{MAX_QUERY_BYTES, Reply, group_of};
+use super::{StateMachine, json};
 use crate::handle::NodeHandle;
 
 /// Why a command or a query has no result.
@@ -19,9 +19,7 @@ use crate::handle::NodeHandle;
 #[non_exhaustive]
 pub enum StateMachineError {
     /// The state machine has no leader, or too many requests. Nothing was changed.
-    #[error(
-        "the state machine does not answer; try again. It must exist in the cluster, and a majority of its voters must run"
-    )]
+    #[error("the state machine does not answer; try again. It must exist in the cluster, and a majority of its voters must run")]
     Unavailable,
     /// The request is invalid, too large, or not permitted, or the query has panicked. Nothing was changed.
     #[error("{0}")]
@@ -104,13 +102,18 @@ impl<M: StateMachine> Replicated<M> {
 
     /// The voter that leads the state machine. Only voters know it.
     pub async fn leader(&self) -> Option<NodeName> {
-        let leader = self.node.query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))?.leader).await.ok()??;
+        let leader = self
+            .node
+            .query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))?.leader)
+            .await
+            .ok()??;
         Some(self.node.view()?.member(leader)?.name.clone())
     }
 
     /// The voters that keep the state. It survives the failure of fewer than half of them. Only voters know them.
     pub async fn voters(&self) -> Vec<NodeName> {
-        let status = self.node.query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))).await;
+        let status =
+            self.node.query(|machine| machine.groups().find(|status| status.group == machine.current_group(group_of(M::NAME)))).await;
         let (Ok(Some(status)), Some(view)) = (status, self.node.view()) else { return Vec::new() };
         status.voters.into_iter().filter_map(|voter| Some(view.member(voter)?.name.clone())).collect()
     }
