@@ -64,7 +64,7 @@ pub mod internal {
     pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic};
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::source::{Source, SourceState};
-    pub use crate::machine::interface::stop_readiness::is_ready_to_stop;
+    pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};

@@ -60,6 +60,11 @@ impl OrderlyStop {
         }
     }
 
+    /// Whether other voters must answer the requests.
+    pub(super) fn is_closed(self) -> bool {
+        matches!(self, OrderlyStop::Saving | OrderlyStop::Ready)
+    }
+
     /// Whether the replica must treat an input as if the node had stopped. Under load, the log would otherwise outrun each snapshot.
     pub(super) fn ignores(self, input: &ReplicaInput) -> bool {
         match self {

@@ -152,6 +152,10 @@ impl<'a> Overview<'a> {
         self.groups.values().all(|group| !group.replica.status.delays_stop)
     }
 
+    pub(crate) fn unsaved_state_machines(self) -> impl Iterator<Item = &'a str> {
+        self.groups.values().filter(|group| group.replica.status.would_replay).map(|group| group.name.as_str())
+    }
+
     pub(crate) fn awaits_mend(self, id: GroupId) -> bool {
         self.active_replica(id).is_some_and(|status| status.awaits_mend)
     }

@@ -158,6 +158,8 @@ pub(super) struct ReplicaStatus {
     pub(super) awaits_mend: bool,
     /// Whether an orderly stop of the node must wait for the replica.
     pub(super) delays_stop: bool,
+    /// Whether the next start would replay entries with the code of a program.
+    pub(super) would_replay: bool,
     /// See [`RaftGroup::loss`].
     pub(super) loss: Option<LogLoss>,
     /// See [`RaftGroup::oldest_log_write`].

@@ -81,7 +81,10 @@ impl Versions {
             self.candidate = None;
             return;
         }
-        self.first_led_at.get_or_insert(ctx.now.time);
+        // The restore and the replay of a large state take seconds.
+        if group.is_established() && group.has_applied_all() {
+            self.first_led_at.get_or_insert(ctx.now.time);
+        }
         if let Some(entry) = self.due_entry(group, ctx) {
             self.append(entry, group, ctx);
         }

@@ -6,3 +6,8 @@ use crate::machine::Machine;
 pub fn is_ready_to_stop(machine: &Machine) -> bool {
     machine.groups.overview().is_ready_to_stop()
 }
+
+/// The names of the state machines whose logs the next start would replay.
+pub fn unsaved_state_machines(machine: &Machine) -> Vec<&str> {
+    machine.groups.overview().unsaved_state_machines().collect()
+}

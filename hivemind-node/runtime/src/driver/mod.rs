@@ -24,7 +24,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
-use hivemind_core::internal::{Source, SourceState, is_ready_to_stop, requested_verifications};
+use hivemind_core::internal::{Source, SourceState, is_ready_to_stop, requested_verifications, unsaved_state_machines};
 use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_core::wire::host_config::Section;
@@ -286,7 +286,12 @@ impl DriverTask {
         loop {
             self.outputs.publish_status(&self.machine);
             match result {
-                Ok(()) if self.is_stop_due() => return StopReason::Requested,
+                Ok(()) if self.is_stop_due() => {
+                    for name in unsaved_state_machines(&self.machine) {
+                        tracing::warn!(name, "a state machine has not stored its state; the next start replays its log");
+                    }
+                    return StopReason::Requested;
+                }
                 Ok(()) => result = self.process_inputs().await,
                 Err(reason) => return reason,
             }
@@ -295,15 +300,7 @@ impl DriverTask {
 
     /// Whether an orderly stop has nothing more to wait for. The timers of the machine make sure that this is asked often.
     fn is_stop_due(&self) -> bool {
-        let Some(deadline) = self.stop_deadline else { return false };
-        if is_ready_to_stop(&self.machine) {
-            return true;
-        }
-        let is_late = Instant::now() >= deadline;
-        if is_late {
-            tracing::warn!("a state machine has not stored its state in time; the next start replays its log");
-        }
-        is_late
+        self.stop_deadline.is_some_and(|deadline| is_ready_to_stop(&self.machine) || Instant::now() >= deadline)
     }
 
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
