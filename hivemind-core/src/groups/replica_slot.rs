@@ -460,6 +460,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn export_log(&self) -> Option<RecoveredRaftLog> {
+        if self.program.is_in_long_job() {
+            return None;
+        }
         self.group.as_ref()?.export_log()
     }
 

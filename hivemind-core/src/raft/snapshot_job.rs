@@ -69,7 +69,7 @@ impl SnapshotJobs {
             || (!self.keeps_short_log && pause >= REVIEW_INTERVAL.max(self.cost * REVIEW_FACTOR))
     }
 
-    /// `term` is that of the entry `index`. It is `None` if the snapshot is only for a follower, and will not be stored.
+    /// `term` belongs to the entry `index`. It is `None` if the snapshot is only for a follower, and will not be stored.
     pub(super) fn start<S: StateMachine>(&mut self, state: S, index: u64, term: Option<u64>, erases_log: bool, now: Time) {
         debug_assert!(self.running.is_none(), "each job has a whole copy of the state");
         let configuration = state.configuration();

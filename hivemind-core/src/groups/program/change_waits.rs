@@ -33,6 +33,8 @@ pub struct StateMark {
     pub(super) position: Index,
     /// After a restore, another command can have the same position.
     pub(super) time: Timestamp,
+    /// The sum of its results. It changes if an operator replaces a copy that differs.
+    pub(super) effects: Option<u64>,
 }
 
 impl StateMark {
@@ -66,7 +68,7 @@ struct Wait {
 
 #[derive(Default)]
 pub(super) struct ChangeWaits {
-    /// Those that were not compared with `mark` yet.
+    /// The waits that were not compared with `mark` yet.
     new: Vec<Wait>,
     /// The others, in the order of their deadlines.
     waiting: VecDeque<Wait>,

@@ -108,7 +108,8 @@ impl ProgramRunner {
         if group.stays_behind() {
             self.pass_queries_on(outputs);
         } else if let Some(state) = group.state() {
-            self.waits.answer(StateMark { position: state.position(), time: state.log_time() }, rules, outputs, ctx);
+            let mark = StateMark { position: state.position(), time: state.log_time(), effects: state.effects() };
+            self.waits.answer(mark, rules, outputs, ctx);
         }
         if self.job.is_some() {
             return true;
@@ -178,6 +179,11 @@ impl ProgramRunner {
             outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer { asker, answer: None }));
         }
         self.pass_queries_on(outputs);
+    }
+
+    /// Whether a job has had the state since before the last tick. Encoding the state would wait for it, perhaps for ever.
+    pub(super) fn is_in_long_job(&self) -> bool {
+        self.ticked_at.is_some_and(|tick| !self.job_time(tick).is_zero())
     }
 
     fn job_time(&self, now: Time) -> Duration {

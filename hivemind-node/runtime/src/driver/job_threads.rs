@@ -19,7 +19,7 @@ pub(super) struct JobThreads {
 
 impl JobThreads {
     /// # Errors
-    /// The job, if there is no thread for it.
+    /// The job, if no thread can be started.
     pub(super) fn start(&mut self, mut job: Job) -> Result<(), SendError<Job>> {
         for place in (0..self.threads.len()).rev() {
             job = match self.threads[place].try_send(job) {

@@ -1,6 +1,6 @@
 //! Holds the state of a program, so that the node can clone, decode and drop it without running any code of the program.
 //!
-//! Clones of a cell share one state. The first one that changes or encodes it gets a real clone. A cell that comes from a snapshot keeps the
+//! Clones of a cell share one state. The first cell that changes or encodes it gets a real clone. A cell that comes from a snapshot keeps the
 //! bytes until its state is needed. The group does both in advance, [as a job](StateCell::preparation).
 
 use std::panic::resume_unwind;
