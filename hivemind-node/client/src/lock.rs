@@ -123,7 +123,7 @@ impl LockRequest {
     /// ```
     ///
     /// # Errors
-    /// Those of `lead`.
+    /// Those of `lead`, and [`ClientError::OutcomeUnknown`] if it stops while an attempt without an answer may have the lock.
     pub async fn lead_until<F: Future>(
         self,
         stop: impl Future,
@@ -136,7 +136,9 @@ impl LockRequest {
         let mut has_led = false;
         while let Some(lock) = Box::pin(self.acquire_until(&stop, has_led, None)).await? {
             if stop.is_requested() {
-                return lock.release().await.map(|()| None);
+                // Otherwise it ends after its lifetime.
+                let _ = lock.release().await;
+                break;
             }
             has_led = true;
             let mut work = Box::pin(work(Leadership { token: lock.token(), stop: stop.clone() }));
@@ -176,6 +178,7 @@ impl LockRequest {
         let contender = Contender { client: self.client.clone(), name: lock_name(&self.name)?, holder, ttl: self.ttl };
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
+        let may_hold = |doubt: Option<Instant>| doubt.is_some_and(|time| time.elapsed() < self.ttl);
         while !stop.is_requested() {
             match attempt(&contender, stop, remaining).await {
                 Ok(Some(lock)) => return Ok(Some(lock)),
@@ -187,12 +190,12 @@ impl LockRequest {
                     sleep(RETRY_DELAY).await;
                 }
                 // Each attempt is a new request, so even a lock that is held may be the work of an earlier one, until its lifetime ends.
-                Err(_) if last_doubt.is_some_and(|time| time.elapsed() < self.ttl) => return Err(ClientError::OutcomeUnknown),
+                Err(_) if may_hold(last_doubt) => return Err(ClientError::OutcomeUnknown),
                 Err(error) => return Err(error),
             }
             has_answered = true;
         }
-        Ok(None)
+        if may_hold(last_doubt) { Err(ClientError::OutcomeUnknown) } else { Ok(None) }
     }
 }
 

@@ -10,6 +10,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
+use crate::retry_policy::{Attempts, RetryPolicy};
 use crate::{ClientError, RegionClient, Revision};
 
 /// The default lifetime of locks, sessions and registrations.
@@ -20,6 +21,8 @@ const MAX_TTL: Duration = Duration::from_hours(365 * 24);
 const CLOCK_INTERVAL: Duration = Duration::from_millis(250);
 /// The time for the request that ends a lease, if its lifetime is over anyway. The region may count it from a later moment.
 const MIN_RELEASE_TIME: Duration = Duration::from_secs(1);
+/// A release outlasts an election or the restart of a node, because others would wait for the whole lifetime.
+const MAX_RELEASE_REPETITION: Duration = Duration::from_secs(5);
 
 /// Why a lock or a session is lost. Stop the work that needs it.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -103,7 +106,7 @@ impl Renewals {
                 () = keep(&lease, ttl, &sender) => drop(stopped.await),
             }
             let remaining = sender.borrow().times.valid_until().since(now());
-            timeout(remaining.max(MIN_RELEASE_TIME), lease.end()).await.unwrap_or(Err(ClientError::OutcomeUnknown))
+            timeout(remaining.max(MIN_RELEASE_TIME), release(&lease, remaining)).await.unwrap_or(Err(ClientError::OutcomeUnknown))
         });
         Ok(Renewals { state, stop, task })
     }
@@ -134,6 +137,18 @@ impl Renewals {
         drop(self.stop);
         self.task.await.unwrap_or(Err(ClientError::OutcomeUnknown))
     }
+}
+
+/// Ends a lease that would last for this time.
+async fn release(lease: &impl Lease, remaining: Duration) -> Result<(), ClientError> {
+    let mut attempts = Attempts::new(RetryPolicy::lasting(MAX_RELEASE_REPETITION.min(remaining / 2)).waiting_for_node());
+    while let Err(error) = lease.end().await {
+        if !lease.client().outlasts(&error, true) {
+            return Err(attempts.error_of_request(error));
+        }
+        attempts.retry_after(error).await?;
+    }
+    Ok(())
 }
 
 /// Renews a lease until it is lost.

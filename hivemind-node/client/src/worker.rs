@@ -101,7 +101,11 @@ impl RegionClient {
             let (results, result_receiver) = mpsc::channel(1);
             // Not supervised: this call returns its error. It outlives a dropped call only to settle the last record.
             let task = tokio::spawn(worker.run(stop.clone(), job_sender, result_receiver));
-            while let Some(job) = stop.interrupting(jobs.recv()).await.flatten() {
+            while let Some(job) = jobs.recv().await {
+                // The region reports a gap only once, so the next worker would not learn of it.
+                if stop.is_requested() && !job.follows_gap {
+                    break;
+                }
                 let attempt = Attempt { job: job.clone(), results: &results };
                 let outcome = work(job).await;
                 attempt.report(outcome.map_err(|error| error.to_string()));
