@@ -136,7 +136,8 @@ impl RegionCopies {
         if self.replicas.writing.contains(&group) || host.groups.failures().awaits_log(group) {
             return;
         }
-        if !host.groups.can_run(group, region.name.as_str()) || !self.leave_fixed_group(group, region, host) {
+        let can_run = host.groups.can_run(group, region.name.as_str()) || host.ctx.settings.has_bug(InjectedBug::DaemonRunsStateMachine);
+        if !can_run || !self.leave_fixed_group(group, region, host) {
             return;
         }
         if !region.has_member(node) {

@@ -111,10 +111,10 @@ pub enum InjectedBug {
     OtherEffectsCompared,
     /// S18: an outvoted follower keeps its copy.
     VerdictIgnored,
-    /// The leader of a state machine raises the version to its own, whatever the other voters support.
+    /// S21: the leader of a state machine raises the version to its own, whatever the other voters support.
     VersionRisesEarly,
-    /// An orderly stop leaves commands of a state machine to replay.
+    /// S21: an orderly stop leaves commands of a state machine to replay.
     StopLeavesLog,
-    /// The voters of a state machine do not compare their results.
+    /// S18: the voters of a state machine do not compare their results.
     ResultsNotCompared,
 }

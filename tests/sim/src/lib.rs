@@ -10,6 +10,7 @@
 //! | [`time_bounds`] | how long the cluster may take to recover |
 //! | [`node`], [`roles`], [`prebuilt_cluster`] | a simulated node, its roles, and the disks of a cluster that formed before the run |
 //! | [`clients`], [`region_clients`], [`ledger`] | clients of the control plane and of the region `global`, as input for the checkers |
+//! | [`program`], [`journal_client`] | the state machine of a program, and its client |
 //! | [`convergence`], [`latency_samples`], [`traffic`], [`trace`] | measurements and traces |
 //! | [`cluster`] | a small API over a world, for tests |
 //! | [`scenario`], [`parallel_runs`], [`summary`], [`cli`] | what the program `hivemind-sim` runs and prints |
@@ -31,6 +32,7 @@ pub mod fault_profile;
 pub mod fault_rates;
 pub mod fenced_writer;
 pub mod incidents;
+pub mod journal_client;
 pub mod latency_samples;
 pub mod lease_candidates;
 pub mod ledger;
@@ -42,6 +44,7 @@ pub mod parallel_runs;
 pub mod prebuilt_cluster;
 pub mod process_delay;
 pub mod process_queue;
+pub mod program;
 pub mod region_clients;
 pub mod repeating_clients;
 pub mod roles;

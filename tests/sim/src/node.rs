@@ -15,6 +15,7 @@ use hivemind_core::settings::Settings;
 use hivemind_core::storage::RecoveredRaftLog;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
+use hivemind_core::wire::feature;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::site::{Location, SiteName};
 
@@ -25,6 +26,7 @@ use crate::disk::SimDisk;
 use crate::network::Slot;
 use crate::process_delay::ProcessDelay;
 use crate::process_queue::ProcessQueue;
+use crate::program::Program;
 use crate::roles::{self, ConfigDirectory, Zone};
 use crate::sim_keys::SimKeys;
 use crate::text_change::TextChange;
@@ -56,6 +58,10 @@ pub struct SimNode {
     pub name: NodeName,
     /// What the node does in the cluster.
     pub kind: NodeKind,
+    /// The program that embeds the node. `None` for a daemon.
+    pub program: Option<Program>,
+    /// Whether it lacks the feature of version 0.1.3.
+    pub is_former_release: bool,
     /// Key pair of the node.
     pub keys: Arc<SimKeys>,
     /// Address on which it listens for peers.
@@ -189,6 +195,8 @@ impl SimNode {
             slot,
             name,
             kind,
+            program: None,
+            is_former_release: false,
             keys: Arc::new(SimKeys::new(seed, u64::from(slot.0))),
             address: peer_address(slot),
             is_behind_nat: false,
@@ -233,6 +241,9 @@ impl SimNode {
     /// Returns the shared settings with the location of this node.
     pub fn settings(&self, shared: &SharedStartup) -> Settings {
         let mut settings = shared.settings.clone();
+        if self.is_former_release {
+            settings.features.retain(|name| name.as_str() != feature::V0_1_3);
+        }
         settings.set_location(self.site.clone().map(|site| Location::new(site, self.is_behind_nat)).as_ref());
         settings
     }
@@ -266,7 +277,7 @@ impl SimNode {
             name: self.name.clone(),
             addresses: self.advertised(),
             roles: self.roles(),
-            groups: shared.has_region.then(Region::global).into_iter().collect(),
+            groups: shared.has_region.then(Region::global).into_iter().chain(self.program.map(Program::installation)).collect(),
             voter_eligible: self.kind == NodeKind::Voter,
             seeds: self.seeds.as_ref().unwrap_or(&shared.seeds).iter().filter(|seed| **seed != self.address).copied().collect(),
             awaits_seeds: false,

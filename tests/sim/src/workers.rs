@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::{Task, Workers};
+use hivemind_core::rng::Rng;
 
 /// The tasks that a machine has started.
 #[derive(Default)]
@@ -16,7 +17,13 @@ struct Tasks {
     by_group: BTreeMap<GroupId, (Option<Box<Task>>, bool)>,
     /// The groups whose task has no scheduled end.
     started: Vec<GroupId>,
+    /// The jobs of programs that have not run yet.
+    jobs: Vec<Job>,
+    /// The number of those without a scheduled end.
+    new_jobs: usize,
 }
+
+type Job = Box<dyn FnOnce() + Send>;
 
 impl SimWorkers {
     fn tasks(&self) -> MutexGuard<'_, Tasks> {
@@ -26,6 +33,18 @@ impl SimWorkers {
     /// Returns the groups that have got a task since the last call.
     pub fn take_started(&self) -> Vec<GroupId> {
         std::mem::take(&mut self.tasks().started)
+    }
+
+    /// Returns the number of jobs that programs have started since the last call.
+    pub fn take_new_jobs(&self) -> usize {
+        std::mem::take(&mut self.tasks().new_jobs)
+    }
+
+    /// Runs any one of the jobs.
+    pub fn run_job(&self, rng: &mut Rng) {
+        let count = self.tasks().jobs.len();
+        let job = self.tasks().jobs.remove(rng.below(count as u64) as usize);
+        job();
     }
 
     /// Ends the task of a group.
@@ -39,6 +58,12 @@ impl Workers for SimWorkers {
         let mut tasks = self.tasks();
         tasks.started.push(task.group());
         tasks.by_group.insert(task.group(), (Some(task), false));
+    }
+
+    fn start_job(&self, _group: GroupId, job: Job) {
+        let mut tasks = self.tasks();
+        tasks.jobs.push(job);
+        tasks.new_jobs += 1;
     }
 
     fn has_finished(&self, group: GroupId) -> bool {

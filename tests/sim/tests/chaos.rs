@@ -190,6 +190,11 @@ fn copies_that_a_bug_has_changed_are_found_and_mended() {
 }
 
 #[test]
+fn a_state_machine_keeps_its_commands_through_faults_a_second_version_and_recoveries() {
+    assert_clean(&run_seeds_with_faults(Scenario::StateMachine, seeds(9)));
+}
+
+#[test]
 fn large_writes_and_reads_cross_slow_links_once_and_small_requests_pass_them() {
     assert_clean(&run_seeds(Scenario::SlowLinks, seeds(12)));
     // A distant leader loses a heartbeat during the transfer.

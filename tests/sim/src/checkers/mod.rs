@@ -17,10 +17,12 @@ mod event_order;
 mod eviction;
 mod health;
 mod intact_copies;
+mod journal;
 mod kept_copies;
 mod linearizability;
 mod local_hosts;
 mod log_agreement;
+mod programs;
 mod regions;
 mod runs;
 mod short_faults;
@@ -49,11 +51,13 @@ pub use eviction::{EvictionChecker, Liveness, STABLE_PERIOD};
 pub use health::{HealthChecker, voter_overrides};
 pub use intact_copies::{IntactCopiesChecker, incomplete_copy};
 pub(crate) use intact_copies::{opened_on, state_of};
+pub use journal::JournalChecker;
 pub use kept_copies::KeptCopiesChecker;
 pub(crate) use kept_copies::has_record;
 pub use linearizability::{LinearizabilityChecker, RegisterOperation};
 pub use local_hosts::check_local_hosts;
 pub use log_agreement::LogAgreementChecker;
+pub use programs::ProgramChecker;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
 pub(crate) use regions::{ask as ask_region, content_of};
 pub use runs::RunChecker;
@@ -108,6 +112,12 @@ pub enum Invariant {
     S17,
     /// A difference between copies is found and mended in bounded time. Equal copies are never reported.
     S18,
+    /// A state machine has each acknowledged command once, with the result that was acknowledged, and no refused one.
+    S19,
+    /// A node without the program of a state machine never votes in its group.
+    S20,
+    /// The version of a state machine rises only if all its voters support it. An orderly stop leaves no applied command to replay.
+    S21,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.

@@ -22,11 +22,11 @@ use crate::network::Slot;
 use crate::world::World;
 
 /// The voters report a difference within this time.
-const REPORT_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const REPORT_LIMIT: Duration = Duration::from_secs(10);
 /// All copies are equal within this time after the report.
-const MENDING_LIMIT: Duration = Duration::from_secs(60);
+pub(super) const MENDING_LIMIT: Duration = Duration::from_secs(60);
 /// An operator repeats a request to compare after this time.
-const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
+pub(super) const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
 /// It is not a multiple of the intervals of the clients, so that some checks fall between their commands.
 const CHECK_INTERVAL: Duration = Duration::from_millis(170);
 
@@ -116,7 +116,22 @@ impl ScenarioRun<'_> {
                 next_request = self.world.now() + REQUEST_INTERVAL;
                 self.world.compare_copies(voters[0], GLOBAL, difference.trusted)?;
             }
+            self.restart_stopped_copies(voters)?;
             self.run_for(CHECK_INTERVAL)?;
+        }
+        Ok(())
+    }
+
+    /// In a long run, a copy differs so often that its voter stops it, and waits for an operator.
+    fn restart_stopped_copies(&mut self, voters: &[Slot]) -> Result<(), Violation> {
+        if self.options.duration.is_none() {
+            return Ok(());
+        }
+        for &slot in voters {
+            if self.world.region_status(self.world.node(slot)).is_some_and(|status| status.error.is_some()) {
+                self.world.kill(slot);
+                self.world.start(slot)?;
+            }
         }
         Ok(())
     }

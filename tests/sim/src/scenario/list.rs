@@ -60,6 +60,8 @@ pub enum Scenario {
     Watchers,
     /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
     Region,
+    /// The state machine of a program has the faults of `region`. It also gets a second version, loses its majority, and gives wrong results.
+    StateMachine,
     /// Operators send and cancel runs under the faults of `chaos`, while a stolen voter tries to change, redirect and repeat them.
     Runs,
     /// One command for all nodes. Measures how fast all have taken it, and how many messages the leader sends.
@@ -111,6 +113,7 @@ impl Scenario {
             Scenario::SlowLinks => "slow-links",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
+            Scenario::StateMachine => "state-machine",
             Scenario::Runs => "runs",
             Scenario::LargeRun => "large-run",
             Scenario::Event => "event",
@@ -141,7 +144,7 @@ impl Scenario {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
             Scenario::DamagedFiles | Scenario::SlowLinks | Scenario::Ephemeral | Scenario::Voyage => SimRunOptions::MIN_NODES,
-            Scenario::SickDisks | Scenario::DifferingCopies => SimRunOptions::MIN_NODES,
+            Scenario::SickDisks | Scenario::DifferingCopies | Scenario::StateMachine => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
             Scenario::Pauses => 10,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,

@@ -34,6 +34,7 @@ mod sick_disks;
 mod sites;
 mod slow_links;
 mod starvation;
+mod state_machine;
 mod watchers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,6 +55,7 @@ use crate::checkers::{HealthChecker, Invariant, SickVoterChecker, Violation};
 use crate::dialer::TransportLimits;
 use crate::fault_profile::FaultLevel;
 use crate::incidents::IncidentCounts;
+use crate::journal_client::JournalClient;
 use crate::latency_samples::{LatencyMetric, LatencySamples};
 use crate::ledger::Ledger;
 use crate::network::Slot;
@@ -200,6 +202,8 @@ pub struct ScenarioRun<'a> {
     /// Only in the scenarios `sick-disks` and `differing-copies`, like the next field.
     ledger: Option<Ledger>,
     sick_voters: Option<SickVoterChecker>,
+    /// Only in the scenario `state-machine`.
+    journal: Option<JournalClient>,
     load_time: Duration,
     leader_sent: Option<u64>,
     node_costs: Vec<NodeCost>,
@@ -250,6 +254,7 @@ fn run_seed(
         Scenario::Sites | Scenario::Voyage => {
             ChaosSetup { settings: sites::settings(options.scenario), profile, voters: SimRunOptions::VOTERS }
         }
+        Scenario::StateMachine => state_machine::setup(options.seed, profile),
         Scenario::Pauses => ChaosSetup { settings: Settings::default(), profile, voters: pauses::VOTERS },
         Scenario::GrayFailure => ChaosSetup { settings: Settings::default(), profile, voters: gray_failure::VOTERS },
         _ => ChaosSetup { settings: Settings::default(), profile, voters: SimRunOptions::VOTERS },
@@ -267,6 +272,7 @@ fn run_seed(
         file_flaw,
         ledger: None,
         sick_voters: None,
+        journal: None,
         load_time: Duration::ZERO,
         leader_sent: None,
         node_costs: Vec::new(),
@@ -320,6 +326,7 @@ impl ScenarioRun<'_> {
             Scenario::SlowLinks => self.run_slow_links(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
+            Scenario::StateMachine => self.run_state_machine(),
             Scenario::Runs => self.run_runs(),
             Scenario::LargeRun => self.run_large_runs(),
             Scenario::Event => self.run_single_events(),
@@ -386,6 +393,7 @@ impl ScenarioRun<'_> {
     fn form_cluster(&mut self) -> Result<(), Violation> {
         match self.options.scenario {
             Scenario::Sites | Scenario::Voyage => self.add_sites(),
+            Scenario::StateMachine => self.add_nodes_with_programs(),
             _ => self.add_nodes(),
         }
         if self.world.nodes().len() > SimRunOptions::MAX_JOINING as usize {
@@ -475,6 +483,9 @@ impl ScenarioRun<'_> {
             }
             if let Some(ledger) = &mut self.ledger {
                 ledger.act(&mut self.world)?;
+            }
+            if let Some(client) = &mut self.journal {
+                client.act(&mut self.world)?;
             }
             if let Some(checker) = &mut self.sick_voters {
                 checker.act(&mut self.world)?;

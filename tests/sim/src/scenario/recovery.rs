@@ -77,7 +77,7 @@ impl ScenarioRun<'_> {
     }
 
     /// With a backup, all voters are lost.
-    fn lose_majority_and_recover(&mut self, backup: Option<BackupWithFiles>) -> Result<(), Violation> {
+    pub(super) fn lose_majority_and_recover(&mut self, backup: Option<BackupWithFiles>) -> Result<(), Violation> {
         let voters = self.voters();
         let mut shuffled = self.rng.sample(&voters, voters.len());
         if backup.is_some() {

@@ -48,9 +48,17 @@ impl ScenarioRun<'_> {
         self.world.set_measuring(false);
         self.create_region(HOSTS)?;
         self.chaos.region_clients = Some(RegionClients::new(self.rng.fork()));
+        self.cause_region_faults(DEFAULT_FAULTS)?;
+        self.wait_for_region_readers()?;
+        self.chaos.region_clients = None;
+        Ok(())
+    }
+
+    /// Causes faults for the given duration, or else this many. Afterwards, the region has its voters.
+    pub(super) fn cause_region_faults(&mut self, count: u32) -> Result<(), Violation> {
         let begin = self.world.now();
         let mut faults = 0;
-        while !self.has_enough_rounds(begin, faults, DEFAULT_FAULTS) {
+        while !self.has_enough_rounds(begin, faults, count) {
             faults += 1;
             self.cause_region_fault()?;
             self.world.heal();
@@ -61,10 +69,7 @@ impl ScenarioRun<'_> {
                 self.wait_for_region_voters()?;
             }
         }
-        self.wait_for_region_voters()?;
-        self.wait_for_region_readers()?;
-        self.chaos.region_clients = None;
-        Ok(())
+        self.wait_for_region_voters()
     }
 
     fn region_violation(&self, problem: &str) -> Violation {
@@ -72,7 +77,7 @@ impl ScenarioRun<'_> {
     }
 
     /// Without faults, the region has all its voters and a leader again.
-    fn wait_for_region_voters(&mut self) -> Result<(), Violation> {
+    pub(super) fn wait_for_region_voters(&mut self) -> Result<(), Violation> {
         let limit = self.world.bounds().voters() + self.world.bounds().leader();
         let is_ready = |world: &World| world.region_leader().is_some() && world.is_region_stable();
         if self.wait_until(limit, is_ready)? {

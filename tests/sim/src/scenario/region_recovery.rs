@@ -92,7 +92,7 @@ impl ScenarioRun<'_> {
     }
 
     /// The voters of the region, in random order.
-    fn region_voter_slots(&mut self) -> Vec<Slot> {
+    pub(super) fn region_voter_slots(&mut self) -> Vec<Slot> {
         let voters = started_region(&self.world).into_iter().flat_map(|(_, region)| &region.voters);
         let slots: Vec<Slot> = voters.filter_map(|voter| self.world.slot_of_member(*voter)).collect();
         self.rng.sample(&slots, slots.len())
@@ -143,7 +143,7 @@ impl ScenarioRun<'_> {
     }
 
     /// Recovers the region unless it works. Its revisions must then be above those of all copies.
-    fn recover_region_if_lost(&mut self) -> Result<(), Violation> {
+    pub(super) fn recover_region_if_lost(&mut self) -> Result<(), Violation> {
         for _ in 0..RECOVERY_ATTEMPTS {
             self.run_for(NOTICE_TIME)?;
             if working_group(&self.world).is_some() {
@@ -152,6 +152,10 @@ impl ScenarioRun<'_> {
             let copies = self.world.region_copies().into_iter().flat_map(|host| host.copies);
             let known = copies.filter(|copy| copy.group.is_created_region()).filter_map(|copy| copy.revision).max();
             if self.recover_region()?.is_some() && self.wait_until(NOTICE_TIME, |world| working_group(world).is_some())? {
+                // A state machine has no revisions.
+                if self.journal.is_some() {
+                    return Ok(());
+                }
                 let revision = working_group(&self.world).and_then(|group| self.world.last_revision(group));
                 let at = self.world.context(self.world.last_active());
                 return if revision > known { Ok(()) } else { Err(at.violation(Invariant::S9, "a recovered region uses revisions again")) };
@@ -187,7 +191,7 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy()
     }
 
-    fn lost_region(&self, problem: &str) -> Violation {
+    pub(super) fn lost_region(&self, problem: &str) -> Violation {
         let copies = self.world.region_copies().into_iter().filter(|host| host.copies.iter().any(|copy| copy.group.is_created_region()));
         let copies: String = copies.map(|host| format!("\n  {host:?}")).collect();
         let region = self.world.cluster_state().and_then(|state| state.region(&region_name()));

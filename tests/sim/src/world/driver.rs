@@ -103,6 +103,7 @@ impl World {
                 self.handle_input(slot, MachineInput::StoreFailed { write_id, error: "the disk does not answer".to_owned() }, None)
             }
             SimEvent::TaskEnds { group, .. } => self.end_task(slot, group),
+            SimEvent::ProgramJobEnds { .. } => self.end_program_job(slot),
             SimEvent::JobEnds { .. } => {
                 self.end_job(slot);
                 Ok(())
@@ -232,6 +233,7 @@ impl World {
             Effect::Send { to, channel, bytes } => self.send(slot, &to, channel, bytes),
             Effect::Store { write_id, writes } => {
                 self.check_removals(slot, &writes)?;
+                self.check_votes(slot, &writes)?;
                 self.submit_writes(slot, write_id, writes);
                 Ok(())
             }

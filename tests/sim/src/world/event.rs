@@ -28,6 +28,8 @@ pub(crate) enum SimEvent {
     WriteCompletes { slot: Slot, boot_count: u32 },
     /// A job of a process has written its files.
     JobEnds { slot: Slot, boot_count: u32 },
+    /// A query or a snapshot of a program ends.
+    ProgramJobEnds { slot: Slot, boot_count: u32 },
     /// The worker of a Raft group has run its task.
     TaskEnds { slot: Slot, boot_count: u32, group: GroupId },
     /// A process tries to open the logs of its regions again.
@@ -59,7 +61,7 @@ impl SimEvent {
             | SimEvent::LinkReport { slot, boot_count, .. }
             | SimEvent::ConnectionBreaks { slot, boot_count, .. }
             | SimEvent::WriteCompletes { slot, boot_count, .. }
-            | SimEvent::JobEnds { slot, boot_count }
+            | SimEvent::JobEnds { slot, boot_count } | SimEvent::ProgramJobEnds { slot, boot_count }
             | SimEvent::LogsReopen { slot, boot_count }
             | SimEvent::TaskEnds { slot, boot_count, .. }
             | SimEvent::WriteFails { slot, boot_count, .. }
@@ -78,7 +80,7 @@ impl SimEvent {
             SimEvent::Timeout { .. } => InputKind::Timeout,
             SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } | SimEvent::LinkReport { .. } => InputKind::Frames,
             SimEvent::WriteCompletes { .. }
-            | SimEvent::JobEnds { .. }
+            | SimEvent::JobEnds { .. } | SimEvent::ProgramJobEnds { .. }
             | SimEvent::LogsReopen { .. }
             | SimEvent::TaskEnds { .. }
             | SimEvent::WriteFails { .. }

@@ -12,6 +12,7 @@
 //! | `effect_checks` | passes effects to the checkers, the measurements and the trace |
 //! | `client_requests`, `region_requests` | requests of clients, and what the checkers learn from them |
 //! | `commands` | runs the commands of runs on each host |
+//! | `programs` | nodes with a state machine of their own |
 //! | `faults` | causes faults |
 
 mod client_requests;
@@ -23,6 +24,7 @@ mod event;
 mod faults;
 mod handshakes;
 mod log_failures;
+mod programs;
 mod record_files;
 mod recovery;
 mod region_copies;

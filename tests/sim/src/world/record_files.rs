@@ -7,6 +7,7 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::{Region, StreamName};
 use hivemind_core::storage::FileId;
+use hivemind_core::time::Time;
 use hivemind_records::RevisionSet;
 
 use super::{SimEvent, World};
@@ -56,11 +57,28 @@ impl World {
         let node = &self.nodes[slot.index()];
         let Some(workers) = node.process.as_ref().and_then(|process| process.workers.as_ref()) else { return };
         let boot_count = node.boot_count;
+        let new_jobs = workers.take_new_jobs();
         for group in workers.take_started() {
             let limit = if self.disks_rng.below(500) == 0 { SLOW_TASK_TIME } else { TASK_TIME };
             let end = self.now + self.disks_rng.duration_below(limit);
             self.schedule(end, SimEvent::TaskEnds { slot, boot_count, group });
         }
+        for _ in 0..new_jobs {
+            let end = self.draw_end_of_job();
+            self.schedule(end, SimEvent::ProgramJobEnds { slot, boot_count });
+        }
+    }
+
+    fn draw_end_of_job(&mut self) -> Time {
+        let limit = if self.disks_rng.below(20) == 0 { SLOW_JOB_TIME } else { JOB_TIME };
+        self.now + self.disks_rng.duration_below(limit)
+    }
+
+    /// Runs a job of a program, and tells its machine.
+    pub(super) fn end_program_job(&mut self, slot: Slot) -> Result<(), Violation> {
+        let workers = self.nodes[slot.index()].process.as_ref().and_then(|process| process.workers.as_ref());
+        workers.expect("only workers have such jobs").run_job(&mut self.disks_rng);
+        self.handle_input(slot, MachineInput::TasksFinished, None)
     }
 
     /// Gives the results of a task to its machine.
@@ -79,8 +97,7 @@ impl World {
         let (boot_count, jobs) = (node.boot_count, node.disk.files.jobs());
         let Some(process) = &mut node.process else { return };
         for _ in std::mem::replace(&mut process.scheduled_jobs, jobs)..jobs {
-            let limit = if self.disks_rng.below(20) == 0 { SLOW_JOB_TIME } else { JOB_TIME };
-            let end = self.now + self.disks_rng.duration_below(limit);
+            let end = self.draw_end_of_job();
             self.schedule(end, SimEvent::JobEnds { slot, boot_count });
         }
     }

@@ -34,6 +34,14 @@ pub(super) struct RegionVoters {
     since: Index,
 }
 
+impl RegionVoters {
+    pub(super) fn observe(&mut self, voters: BTreeSet<NodeId>, applied: Index) {
+        if self.voters != voters {
+            *self = RegionVoters { voters, since: applied };
+        }
+    }
+}
+
 impl World {
     /// Sends a client's request for the region to a node. `None` if no process runs there, or if it is paused.
     ///
@@ -228,9 +236,7 @@ impl World {
         let logs: Vec<_> = state.voters.iter().map(log_of).collect();
         let at = CheckContext { slot, name: &node.name, time: self.now };
         self.checkers.regions.voter_applied(at, &self.shared.observe(region, &node.disk), |body| Replicas::of(&logs, body))?;
-        if self.region_voters.voters != voters {
-            self.region_voters = RegionVoters { voters, since: applied };
-        }
+        self.region_voters.observe(voters, applied);
         Ok(())
     }
 

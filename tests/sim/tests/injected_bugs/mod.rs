@@ -364,6 +364,31 @@ fn a_difference_that_is_not_reported_or_not_mended_is_found() {
     assert_found_in(Scenario::DifferingCopies, InjectedBug::VerdictIgnored, &[Invariant::S18]);
 }
 
+#[test]
+fn a_state_machine_that_loses_commands_in_its_adoption_is_found() {
+    assert_found_in(Scenario::StateMachine, InjectedBug::AdoptionDropsEntries, &[Invariant::S19]);
+}
+
+#[test]
+fn a_daemon_that_votes_in_a_state_machine_is_found() {
+    assert_found_in(Scenario::StateMachine, InjectedBug::DaemonRunsStateMachine, &[Invariant::S20]);
+}
+
+#[test]
+fn a_state_machine_whose_version_rises_early_is_found() {
+    assert_found_in(Scenario::StateMachine, InjectedBug::VersionRisesEarly, &[Invariant::S21]);
+}
+
+#[test]
+fn an_orderly_stop_that_leaves_the_log_of_a_state_machine_is_found() {
+    assert_found_in(Scenario::StateMachine, InjectedBug::StopLeavesLog, &[Invariant::S21]);
+}
+
+#[test]
+fn a_state_machine_whose_results_are_not_compared_is_found() {
+    assert_found_in(Scenario::StateMachine, InjectedBug::ResultsNotCompared, &[Invariant::S18]);
+}
+
 /// The first invariant that a seed of `damaged-files` violates with this flaw.
 fn violated_by(flaw: FileFlaw) -> Option<Invariant> {
     let scenario = Scenario::DamagedFiles;

@@ -50,7 +50,7 @@ impl World {
             if let Some(panic) = &status.failure {
                 return Err(at.violation(Invariant::Sound, format!("its comparison has panicked: {panic}")));
             }
-            if status.has_difference() {
+            if status.has_difference() || status.has_rewritten {
                 let report = DifferenceReport { group, blamed: self.outvoted_in(&status), details: format!("{status:?}") };
                 self.checkers.equal_copies.check_report(at, &report)?;
             }
