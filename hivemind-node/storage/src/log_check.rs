@@ -13,7 +13,7 @@ use rustix::fs::{Advice, fadvise};
 
 use super::log_files::{Extent, LogFile};
 use super::log_receipt::OpenReceipt;
-use super::parity::Parity;
+use super::parity::{BLOCK, Parity};
 use super::raft_folders::RaftFolders;
 use super::record_files::lock;
 use super::snapshot_files::{self, SnapshotFiles};
@@ -66,7 +66,7 @@ impl LogCheck {
             // A snapshot of version 0.1.2 has no parity if the start had no room for one.
             let parity = snapshot_files::parity_path(&path);
             is_damaged(&path, |opened| snapshot_files::is_intact(opened, owner, id), is_needed)
-                || is_damaged(&parity, has_parity, || is_needed() && parity.exists())
+                || is_damaged(&parity, |opened| is_parity_of(opened, &path), || is_needed() && parity.exists())
         };
         receipt.groups.keys().copied().filter(|group| is_log_damaged || has_damaged_snapshot(*group)).collect()
     }
@@ -78,10 +78,13 @@ fn has_extent(opened: File, file: LogFile, extent: Extent) -> io::Result<bool> {
     Ok(extent.is_in(file, &content))
 }
 
-fn has_parity(mut opened: File) -> io::Result<bool> {
+fn is_parity_of(mut opened: File, snapshot: &Path) -> io::Result<bool> {
     let mut content = Vec::new();
     opened.read_to_end(&mut content)?;
-    Ok(Parity::decode(&content).is_some())
+    // The first block has the hash of the whole snapshot.
+    let mut first_block = Vec::new();
+    File::open(snapshot)?.take(BLOCK as u64).read_to_end(&mut first_block)?;
+    Ok(Parity::decode(&content).is_some_and(|parity| parity.begins_with(&first_block)))
 }
 
 /// A file that cannot be read counts as damaged, because writing it again does no harm.

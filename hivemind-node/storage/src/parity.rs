@@ -63,6 +63,11 @@ impl Parity {
         (version == VERSION && has_all_blocks && has_all_columns).then_some(parity)
     }
 
+    /// Whether it belongs to a file with this first block.
+    pub(super) fn begins_with(&self, block: &[u8]) -> bool {
+        self.checksums.first() == Some(&checksum(block))
+    }
+
     /// The content that the file should have. `read_at` fills a buffer from an offset. `None` if a column has two bad blocks.
     pub(super) fn restore(&self, read_at: impl Fn(&mut [u8], u64) -> io::Result<()>) -> Option<Vec<u8>> {
         let mut content = vec![0; self.file_bytes];

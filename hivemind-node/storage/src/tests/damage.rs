@@ -8,7 +8,7 @@ use hivemind_core::internal::LogLoss;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, Write};
 
 use super::{append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot, store};
-use crate::parity::BLOCK;
+use crate::parity::{BLOCK, Parity};
 use crate::scramble::scramble;
 use crate::snapshot_files::parity_path;
 use crate::{OpenError, StoppedFolder, WriteError, damaged_files_problem};
@@ -149,7 +149,7 @@ fn a_check_finds_a_damaged_parity_and_a_start_replaces_a_damaged_or_missing_one(
     let storage = create_voter(dir.path());
     let parity = parity_path(&snapshot_file(dir.path(), 1));
     let intact = fs::read(&parity).unwrap();
-    flip(&parity, 60);
+    fs::write(&parity, Parity::of(b"another", b"file").encode()).unwrap();
     assert_eq!(storage.log_checks()[0].damaged_groups(), [GroupId::CONTROL].into());
     drop(storage);
     reopen(dir.path());

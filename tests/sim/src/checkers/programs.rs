@@ -43,7 +43,11 @@ impl ProgramChecker {
                     return Err(at.violation_with(Invariant::S20, &voter.name, "a node that has never run the program is a voter"));
                 }
                 if version > self.version && version > voter.program.map_or(1, Program::version) {
-                    return Err(at.violation_with(Invariant::S21, &voter.name, format!("a voter does not support the new version {version}")));
+                    return Err(at.violation_with(
+                        Invariant::S21,
+                        &voter.name,
+                        format!("a voter does not support the new version {version}"),
+                    ));
                 }
             }
             self.version = self.version.max(version);

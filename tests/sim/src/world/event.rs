@@ -61,7 +61,8 @@ impl SimEvent {
             | SimEvent::LinkReport { slot, boot_count, .. }
             | SimEvent::ConnectionBreaks { slot, boot_count, .. }
             | SimEvent::WriteCompletes { slot, boot_count, .. }
-            | SimEvent::JobEnds { slot, boot_count } | SimEvent::ProgramJobEnds { slot, boot_count }
+            | SimEvent::JobEnds { slot, boot_count }
+            | SimEvent::ProgramJobEnds { slot, boot_count }
             | SimEvent::LogsReopen { slot, boot_count }
             | SimEvent::TaskEnds { slot, boot_count, .. }
             | SimEvent::WriteFails { slot, boot_count, .. }
@@ -80,7 +81,8 @@ impl SimEvent {
             SimEvent::Timeout { .. } => InputKind::Timeout,
             SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } | SimEvent::LinkReport { .. } => InputKind::Frames,
             SimEvent::WriteCompletes { .. }
-            | SimEvent::JobEnds { .. } | SimEvent::ProgramJobEnds { .. }
+            | SimEvent::JobEnds { .. }
+            | SimEvent::ProgramJobEnds { .. }
             | SimEvent::LogsReopen { .. }
             | SimEvent::TaskEnds { .. }
             | SimEvent::WriteFails { .. }

@@ -83,7 +83,9 @@ impl World {
     pub(super) fn check_votes(&self, slot: Slot, writes: &[Write]) -> Result<(), Violation> {
         let is_vote = |write: &Write| matches!(write, Write::Raft { group, write: RaftWrite::Append { .. } } if group.is_state_machine());
         if self.node(slot).program.is_none() && writes.iter().any(is_vote) {
-            return Err(self.context(slot).violation(Invariant::S20, "it stores a vote or an entry of a state machine without its program"));
+            return Err(self
+                .context(slot)
+                .violation(Invariant::S20, "it stores a vote or an entry of a state machine without its program"));
         }
         Ok(())
     }
