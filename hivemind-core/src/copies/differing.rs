@@ -39,7 +39,10 @@ impl RegionCopies {
     /// Stops a replica that has just differed once too often. After a restart, it is mended like any other.
     pub(crate) fn stop_if_it_keeps_differing(&self, group: GroupId, host: &mut HostAccess<'_>) {
         let count = self.differing_labels().filter(|label| label.group == group).count();
-        if count >= MAX_COPIES {
+        // The group must not lose its majority. And the choices of an operator do not repeat by themselves.
+        let verdict = host.groups.overview().comparison(group).and_then(|status| status.last.as_deref());
+        let can_stop = verdict.is_some_and(|verdict| verdict.trusted.is_none() && verdict.has_majority_without(host.ctx.node));
+        if count >= MAX_COPIES && can_stop {
             let error = format!(
                 "its copy keeps differing from those of the other voters, and `hivemind region copies` lists {count} that are set aside. The \
                  disk or the memory may be faulty"

@@ -126,6 +126,12 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Whether the other voters with a correct copy are a majority.
+    pub(crate) fn has_majority_without(&self, node: NodeId) -> bool {
+        let voters = self.agreeing.len() + self.differing.len() + self.unchecked.len();
+        self.agreeing.iter().filter(|voter| **voter != node).count() * 2 > voters
+    }
+
     /// Whether both say the same about each voter. The parts that differ can grow with each write.
     pub(crate) fn is_like(&self, other: &Verdict) -> bool {
         self.finding == other.finding && self.agreeing == other.agreeing && self.differing == other.differing
