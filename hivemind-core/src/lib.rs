@@ -55,16 +55,19 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::copies::fixed_copies::region_of_fixed_group;
+    pub use crate::copies::is_recovered_with_cluster;
     pub use crate::copies::stored_copy::FoundLog;
     pub use crate::groups::health::surveyed_comparisons;
     pub use crate::groups::history::with_required_version;
     pub use crate::groups::json_digest::{dropped_values, json_hash};
     pub use crate::groups::program::{GRANTED_STREAM, StateMark};
     pub use crate::machine::health::clock_monitor::common_time;
-    pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic};
+    pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic, stopped_state_machine};
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
     pub use crate::machine::interface::source::{Source, SourceState};
     pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
+    pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup};
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};

@@ -8,6 +8,7 @@ use thiserror::Error;
 use crate::cluster_state::ClusterState;
 use crate::groups::{LogEnd, RegionCopy};
 use crate::ids::{GroupId, NodeId, NodeName};
+use crate::regions::GLOBAL;
 use crate::wire::feature;
 use crate::wire::region::RegionName;
 
@@ -134,6 +135,12 @@ pub fn region_outlooks(state: &ClusterState, hosts: &[HostCopies]) -> Vec<Region
     regions.into_iter().map(outlook).collect()
 }
 
+/// Whether a region is a state machine that has no hosts besides the voters of the cluster. It is recovered with them, like `global`.
+pub fn is_recovered_with_cluster(state: &ClusterState, name: &RegionName) -> bool {
+    let Some((group, region)) = state.region(name) else { return false };
+    group.is_state_machine() && region.members().all(|member| state.raft_members().contains_key(&member))
+}
+
 /// The hosts that continue the Raft group of `best`, if they are a majority of its voters. A host whose id the state does not know joins
 /// again, and so loses its vote.
 fn continuing_hosts(state: &ClusterState, best: &CopyInfo, copies: &[(&HostCopies, &CopyInfo)]) -> Vec<NodeName> {
@@ -228,10 +235,27 @@ pub enum RegionRecoveryError {
          `hivemind region copies`. To use the copy of this host anyway, pass `--copy {0}`"
     )]
     Outvoted(String),
+    /// The copy with this id has records and the region has a state machine, or the reverse.
+    #[error("records and state machines cannot continue each other; use the copy {0} with the name of its own region, or with a new one")]
+    OtherContent(String),
+    /// The state machine still has the voters of the cluster.
+    #[error("only `hivemind recover` continues this state machine, until you run `hivemind features enable v0-1-3`")]
+    NotARegion,
 }
 
 fn anyway(own: Option<&String>) -> String {
     own.map(|id| format!(". To use the copy of this host anyway, pass `--copy {id}`")).unwrap_or_default()
+}
+
+/// Checks that a region can have the content of a copy.
+pub(super) fn check_content(state: &ClusterState, region: &RegionName, copy: &CopyInfo) -> Result<(), RegionRecoveryError> {
+    if state.region(region).is_some_and(|(group, _)| group.is_state_machine() != copy.group.is_state_machine()) {
+        return Err(RegionRecoveryError::OtherContent(copy.id()));
+    }
+    if copy.group.is_state_machine() && !state.has_feature(feature::V0_1_3) {
+        return Err(RegionRecoveryError::NotARegion);
+    }
+    Ok(())
 }
 
 /// The copy of this host with which a region continues. `selected` is the id of the copy that the operator wants, even if others are newer.
@@ -243,10 +267,9 @@ pub(super) fn choose<'a>(
     (others, unanswered): (&[HostCopies], &BTreeSet<NodeId>),
 ) -> Result<&'a CopyInfo, RegionRecoveryError> {
     let current = state.region(region);
-    let hears_leader = |host: &&HostCopies| {
-        current.is_some_and(|(group, info)| {
-            info.has_member(host.node) && host.copies.iter().any(|copy| copy.group == group && copy.has_leader)
-        })
+    let hears_leader = |host: &&HostCopies| match current {
+        Some((group, info)) => info.has_member(host.node) && host.copies.iter().any(|copy| copy.group == group && copy.has_leader),
+        None => host.of_region(region).any(|copy| copy.group.is_fixed_group() && copy.has_leader),
     };
     if let Some(host) = [own].into_iter().chain(others).find(hears_leader) {
         return Err(RegionRecoveryError::Works { region: region.clone(), host: host.host.clone() });
@@ -262,7 +285,7 @@ pub(super) fn choose<'a>(
     }
     if let Some(id) = selected {
         let copy = own.copies.iter().find(|copy| copy.id() == id).ok_or_else(|| RegionRecoveryError::NoSuchCopy(id.to_owned()))?;
-        return if copy.group.is_created_region() { Ok(copy) } else { Err(RegionRecoveryError::Global) };
+        return if copy.group == GLOBAL { Err(RegionRecoveryError::Global) } else { Ok(copy) };
     }
     let best = newest(own.of_region(region).map(|copy| ((), copy))).map(|((), copy)| copy);
     let elsewhere = newest(others.iter().flat_map(|host| host.of_region(region).map(move |copy| (host, copy))));

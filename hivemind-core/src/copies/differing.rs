@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::set_aside::{CopyLabel, NO_HISTORY};
+use super::set_aside::{CopyLabel, NO_HISTORY, SNAPSHOT_PANICS};
 use super::{ControlCopy, HostAccess, HostView, Output, RegionCopies};
 use crate::groups::{FrozenCopy, LogEnd};
 use crate::ids::GroupId;
@@ -21,19 +21,21 @@ impl RegionCopies {
         end: LogEnd,
         data: &dyn FrozenCopy,
         control: Option<ControlCopy>,
-        host: &HostView<'_>,
+        host: &mut HostAccess<'_>,
     ) {
-        let Some(identity) = host.identity else { return };
+        let Some(identity) = &host.identity else { return };
         let label = CopyLabel {
-            region: self.set_aside.label_of(group),
+            region: self.label_of(group, &host.view()),
             group,
             history: (identity.epoch.generation, NO_HISTORY),
             end,
-            revision: data.revision(host.keys),
+            revision: data.revision(host.ctx.keys),
             control: if group == GLOBAL { control.map(ControlCopy::encode) } else { None },
         };
-        let write = self.set_aside.store(label, data);
-        self.outputs.push_back(Output::Persist(write));
+        match self.set_aside.store(label, data) {
+            Some(write) => self.outputs.push_back(Output::Persist(write)),
+            None => host.groups.handle_failure(group, SNAPSHOT_PANICS.into()),
+        }
     }
 
     /// Stops a replica that has just differed once too often. After a restart, it is mended like any other.
@@ -54,8 +56,8 @@ impl RegionCopies {
     /// The last entry at which the data of each group has differed.
     pub(crate) fn differing_ends(&self, generation: u16) -> BTreeMap<GroupId, LogEnd> {
         let mut ends = BTreeMap::new();
-        // Each generation has a new log of `global`.
-        for label in self.differing_labels().filter(|label| label.group != GLOBAL || label.history.0 == generation) {
+        // Each generation has new logs of `global` and of the fixed groups.
+        for label in self.differing_labels().filter(|label| label.group.is_created_region() || label.history.0 == generation) {
             let end = ends.entry(label.group).or_insert(label.end);
             if label.end.is_newer_than(end) {
                 *end = label.end;

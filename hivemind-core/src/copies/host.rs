@@ -35,6 +35,12 @@ impl<'a> HostView<'a> {
         all.copied().filter(|group| group.is_created_region())
     }
 
+    /// The same for the state machines that are not regions yet.
+    pub(super) fn fixed_groups(&self) -> impl Iterator<Item = GroupId> + use<'a> {
+        let all = self.identity.into_iter().flat_map(|identity| &identity.raft_groups);
+        all.copied().filter(|group| group.is_fixed_group())
+    }
+
     pub(super) fn has_taken_part(&self, group: GroupId) -> bool {
         self.own_groups().any(|own| own == group)
     }

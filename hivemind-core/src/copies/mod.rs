@@ -10,10 +10,12 @@
 //! |---|---|
 //! | `replicas` | starts and stops replicas, as the cluster state says |
 //! | `fixed_groups` | makes a region of a state machine of version 0.1.2 |
+//! | `fixed_copies` | keeps the data of such a state machine until then |
 //! | `retention` | sets copies aside, and deletes them when that loses nothing |
 //! | `differing` | sets a copy aside that differs from those of the other voters |
 //! | `set_aside` | the list of these copies, and their format on disk |
 //! | `recovery` | lists the copies, and continues a region with one |
+//! | `handover` | passes the copy of a state machine from a daemon to its program |
 //! | `choice` | compares the copies of several hosts |
 //! | `repair` | gets new copies for a voter that has lost a log |
 //! | `log_failures` | continues the groups after a failed write |
@@ -22,7 +24,9 @@
 
 mod choice;
 mod differing;
+pub(crate) mod fixed_copies;
 mod fixed_groups;
+mod handover;
 mod host;
 mod log_failures;
 mod record_files;
@@ -37,7 +41,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 
-pub use self::choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, region_outlooks};
+pub use self::choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, is_recovered_with_cluster, region_outlooks};
 pub(crate) use self::host::{HostAccess, HostView};
 pub(crate) use self::log_failures::ControlPart;
 use self::log_failures::LogFailures;
@@ -46,8 +50,8 @@ pub use self::record_files::{files_named_by, region_in};
 use self::repair::CopyRepair;
 use self::replicas::RegionReplicas;
 pub(crate) use self::retention::{ControlCopy, asked_group};
-pub(crate) use self::set_aside::RestoredCopies;
 use self::set_aside::{CopyLabel, SetAsideCopies};
+pub(crate) use self::set_aside::{RestoredCopies, copy_of_backup};
 use crate::groups::Groups;
 use crate::ids::GroupId;
 use crate::storage::{RecoveredRaftLog, Write};
@@ -78,8 +82,8 @@ pub(crate) struct LogReplacement {
 enum NewLog {
     /// Only the term and the vote remain, or nothing.
     Empty { ballot: Option<Bytes> },
-    /// The region continues on this node with a log that contains all of the copy `source`.
-    Continued { log: RecoveredRaftLog, source: Box<CopyLabel> },
+    /// The region continues on this node with a log that contains all of the copy `source`. `None`: another host has that copy.
+    Continued { log: RecoveredRaftLog, source: Option<Box<CopyLabel>> },
     /// The region of a state machine takes over the log of its fixed group.
     Moved { log: RecoveredRaftLog, fixed: GroupId },
 }

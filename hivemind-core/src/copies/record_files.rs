@@ -118,7 +118,10 @@ pub fn files_named_by(group: GroupId, snapshot: &RaftSnapshot) -> Result<Vec<Fil
     let malformed = SnapshotError::Inconsistent("a malformed snapshot");
     match group {
         GroupId::CONTROL | GroupId::REGION_LABELS => Ok(Vec::new()),
-        _ if group.slot_number().is_some() => files_of_copy(&set_aside::decode_slot(&snapshot.bytes).ok_or(malformed)?.1),
+        _ if group.slot_number().is_some() => {
+            let (label, data) = set_aside::decode_slot(&snapshot.bytes).ok_or(malformed)?;
+            files_of_copy(label.group, &data)
+        }
         _ => files_of_snapshot(group, &Snapshot::parse_from_carllerche_bytes(&snapshot.bytes).map_err(|_| malformed)?.data),
     }
 }
@@ -146,7 +149,7 @@ impl RegionCopies {
         };
         let logs = self.recovered_logs.iter().filter_map(|(&group, log)| Some((group, files_named_by(group, log.snapshot.as_ref()?))));
         let slots = self.set_aside.copies.iter().filter_map(|copy| match &copy.place {
-            Place::Slot { slot, data } => Some((*slot, files_of_copy(data))),
+            Place::Slot { slot, data } => Some((*slot, files_of_copy(copy.label.group, data))),
             Place::Log { .. } => None,
         });
         for (group, ids) in logs.chain(slots) {

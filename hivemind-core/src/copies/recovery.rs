@@ -2,22 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::choice::{CopyInfo, HostCopies, RegionRecoveryError, choose, newest};
-use super::set_aside::SetAsideCopy;
+use bytes::Bytes;
+
+use super::choice::{CopyInfo, HostCopies, RegionRecoveryError, check_content, choose, newest};
+use super::handover::is_awaited;
+use super::set_aside::{CopyLabel, DEFAULT_SIZE, SetAsideCopy};
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
+use crate::caught_panic::catch_panic;
 use crate::groups::{RegionCopy, snapshot_time};
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
 use crate::own_membership::Phase;
 use crate::raft::{LogEnd, SnapshotEncoder};
 use crate::regions::{GLOBAL, Region};
-use crate::storage::Write;
+use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::Timestamp;
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::region::RegionName;
+use crate::wire::region::{RegionInfo, RegionName};
 
-/// The number of voters of a region whose size the node has forgotten.
-const DEFAULT_SIZE: u8 = 3;
+const NO_COPY: &str = "this host has no copy to continue it with; see `hivemind region copies`";
 
 /// The data of the control plane and of `global`, as this node has set them aside.
 pub(crate) struct ClusterCopy {
@@ -35,14 +38,17 @@ impl RegionCopies {
     }
 
     fn replica_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<CopyInfo> {
-        let label = self.set_aside.label_of(group);
+        let label = self.label_of(group, host);
         let differs = self.unmended_end(group, host).is_some();
         let replica = |end| CopyInfo { is_replica: true, differs, ..CopyInfo::new(label.map(|label| label.name), group, end) };
         if let Some(log) = self.recovered_logs.get(&group) {
             return LogEnd::of(log, snapshot_time).map(replica);
         }
         let RegionCopy { end, has_leader } = host.groups.contents().region_copy(group, host.keys, host.settings, host.now)?;
-        let revision = host.groups.contents().data::<Region>(group)?.revision().0;
+        let revision = match group.is_state_machine() {
+            true => host.groups.contents().position_and_configuration(group)?.0.0,
+            false => host.groups.contents().data::<Region>(group)?.revision().0,
+        };
         let voters = host.groups.overview().statuses().find(|status| status.group == group)?.voters;
         Some(CopyInfo { revision: Some(revision), has_leader, voters, ..replica(end) })
     }
@@ -50,12 +56,15 @@ impl RegionCopies {
     /// All copies of regions that this node has, whether in use or set aside.
     pub(crate) fn region_copies(&self, host: &HostView<'_>) -> HostCopies {
         let node = host.identity.map_or(NodeId::NONE, |identity| identity.node);
-        let unlisted = self.unlisted_groups(host);
+        let mut unlisted = self.unlisted_groups(host);
+        unlisted.extend(self.logs_without_program(host).into_iter().map(|(fixed, _)| fixed));
         // A former voter keeps its last copy of `global`, but nothing depends on it.
         let has_global = host.own.cluster_state.is_some_and(|state| state.raft_members().contains_key(&node));
-        let replicas = has_global.then_some(GLOBAL).into_iter().chain(host.own_groups()).filter_map(|group| self.replica_copy(group, host));
+        let installed = [GLOBAL].into_iter().chain(host.fixed_groups()).filter(|group| has_global || unlisted.contains(group));
+        let replicas = installed.chain(host.own_groups()).filter_map(|group| self.replica_copy(group, host));
         let replicas = replicas.map(|copy| CopyInfo { is_in_use: !unlisted.contains(&copy.group), ..copy });
-        let copies = replicas.chain(self.set_aside.copies.iter().map(|copy| copy.label.info())).collect();
+        let stored = self.set_aside.copies.iter().map(|copy| CopyInfo { is_in_use: is_awaited(&copy.label, host), ..copy.label.info() });
+        let copies = replicas.chain(stored).collect();
         HostCopies { host: host.own.profile.name.clone(), node, copies, stopped: host.groups.failures().stopped() }
     }
 
@@ -81,6 +90,7 @@ impl RegionCopies {
         let has_answered = |other: &NodeId| *other == node || others.iter().any(|host| host.node == *other);
         let unanswered: BTreeSet<NodeId> = neighbors.filter(|other| is_heard(other) && !has_answered(other)).collect();
         let copy = choose((state, name), selected, &own, (others, &unanswered))?;
+        check_content(state, name, copy)?;
         if is_disk_full {
             return Err(RegionRecoveryError::DiskFull);
         }
@@ -90,7 +100,9 @@ impl RegionCopies {
             return Err(RegionRecoveryError::Unreadable(panic));
         }
         let stored = self.set_aside.copies.iter().find(|stored| stored.label.info() == *copy);
-        if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(host.keys).map(drop))) {
+        if copy.group.has_records()
+            && let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(host.keys).map(drop)))
+        {
             return Err(RegionRecoveryError::Unreadable(error.to_string()));
         }
         if selected.is_none() && copy.differs {
@@ -102,7 +114,7 @@ impl RegionCopies {
             _ if state.may_have_region(node, name) => {
                 let label = stored.map_or(self.set_aside.labels.get(&copy.group), |stored| stored.label.region.as_ref());
                 let size = label.map_or(DEFAULT_SIZE, |label| label.size);
-                let replaces = current.map(|(group, _)| group);
+                let replaces = current.map(|(group, _)| group).or(copy.group.is_state_machine().then_some(copy.group));
                 ControlOperation::ContinueRegion { node, name: name.clone(), size, replaces }
             }
             _ => {
@@ -115,32 +127,59 @@ impl RegionCopies {
         Ok(command)
     }
 
-    /// Starts the new group of a region with this node as its only voter. It continues the copy that the operator has selected, or the
-    /// newest one. All others of the region are set aside.
-    pub(super) fn continue_region(&mut self, group: GroupId, name: &RegionName, host: &mut HostAccess<'_>) {
-        let selected = self.replicas.selected.take_if(|(region, _)| region == name).map(|(_, copy)| copy);
-        let own = self.region_copies(&host.view());
-        let source = selected.as_ref().or_else(|| newest(own.of_region(name).map(|copy| ((), copy))).map(|((), copy)| copy));
-        if let Some(replica) = source.filter(|source| source.is_replica) {
-            self.end_group(replica.group, host);
-        }
-        // The log of a replica may have grown since. It is the last copy in the list.
-        let is_source = |copy: &&SetAsideCopy| {
-            source.is_some_and(|source| source.group == copy.label.group && (source.is_replica || source.end == copy.label.end))
+    /// Starts the new group of a region with this node as its only voter. All other copies of the region are set aside.
+    pub(super) fn continue_region(&mut self, group: GroupId, region: &RegionInfo, host: &mut HostAccess<'_>) {
+        let mut source = None;
+        let continued = match region.leaving.first() {
+            Some(&holder) if group.is_state_machine() && self.held_copy(group, &host.view()).is_none() => {
+                let Some(copy) = self.fetch_copy(group, holder, &mut host.ctx) else { return };
+                continued_state_machine(group, &region.name, || copy, &host.view())
+            }
+            Some(_) | None => {
+                source = self.take_source(group, &region.name, host);
+                self.continued_log(group, &region.name, source.as_ref(), &host.view())
+            }
         };
-        let node = host.ctx.node;
-        let revision = hivemind_records::RegionState::first_revision(group);
-        let continued = self.set_aside.copies.iter().rfind(is_source).and_then(|copy| {
-            Some((copy.label.clone(), copy.with_data(self.files(), |data| data.continued_log(node, revision.0, host.ctx.keys)).ok()?))
-        });
-        let (Some((label, log)), Some(identity)) = (continued, &mut host.identity) else {
-            return host.groups.handle_failure(group, "this host has no copy to continue it with; see `hivemind region copies`".into());
+        let log = match continued {
+            Ok(log) => log,
+            Err(error) => return host.groups.handle_failure(group, error),
         };
+        let Some(identity) = &mut host.identity else { return };
         identity.raft_groups.insert(group);
         let writes = log.writes(group).into_iter().chain([Write::Identity(identity.clone())]).collect();
         self.replicas.writing.insert(group);
-        let replacement = LogReplacement { group, new_log: NewLog::Continued { log, source: Box::new(label) } };
+        let replacement = LogReplacement { group, new_log: NewLog::Continued { log, source: source.map(Box::new) } };
         self.outputs.push_back(Output::ReplaceLog { writes, replacement });
+    }
+
+    /// Sets aside the copy from which a new group starts: the one that the operator has selected, or the newest one.
+    pub(super) fn take_source(&mut self, group: GroupId, name: &RegionName, host: &mut HostAccess<'_>) -> Option<CopyLabel> {
+        let selected = self.replicas.selected.take_if(|(region, _)| region == name).map(|(_, copy)| copy);
+        let own = self.region_copies(&host.view());
+        let fitting = own.of_region(name).filter(|copy| copy.group.is_state_machine() == group.is_state_machine());
+        let source = selected.as_ref().or_else(|| newest(fitting.map(|copy| ((), copy))).map(|((), copy)| copy))?;
+        if source.is_replica {
+            self.end_group(source.group, host);
+        }
+        // The log of a replica may have grown since. It is the last copy in the list.
+        let is_source = |copy: &&SetAsideCopy| source.group == copy.label.group && (source.is_replica || source.end == copy.label.end);
+        self.set_aside.copies.iter().rfind(is_source).map(|copy| copy.label.clone())
+    }
+
+    /// The first log of a group, or why this node cannot create it.
+    fn continued_log(
+        &self,
+        group: GroupId,
+        name: &RegionName,
+        source: Option<&CopyLabel>,
+        host: &HostView<'_>,
+    ) -> Result<RecoveredRaftLog, String> {
+        let copy = self.set_aside.copies.iter().rfind(|copy| Some(&copy.label) == source).ok_or(NO_COPY)?;
+        if group.is_state_machine() {
+            return continued_state_machine(group, name, || copy.to_bytes(), host);
+        }
+        let revision = hivemind_records::RegionState::first_revision(group);
+        copy.with_data(self.files(), |data| data.continued_log(host.node, revision.0, host.keys)).map_err(|_| NO_COPY.to_owned())
     }
 
     /// The copy of `global` with this [id](CopyInfo::id), if it was set aside with the state of the control plane.
@@ -167,5 +206,25 @@ impl RegionCopies {
         }
         self.delete_copies(|stored| stored.label.info() == copy);
         true
+    }
+}
+
+/// Lets the program apply the commands of an encoded copy. The copy stays if that fails, so another version can try again.
+fn continued_state_machine(
+    group: GroupId,
+    name: &RegionName,
+    copy: impl FnOnce() -> Bytes,
+    host: &HostView<'_>,
+) -> Result<RecoveredRaftLog, String> {
+    debug_assert!(host.groups.can_run(group, name.as_str()), "a node without the program only holds the copy");
+    let revision = hivemind_records::RegionState::first_revision(group);
+    let continued = catch_panic(|| {
+        let data = host.groups.state_machine(group, name.as_str()).decode_copy(&copy()).ok()?;
+        data.continued_log(host.node, revision.0, host.keys).ok()
+    });
+    match continued {
+        Ok(Some(log)) => Ok(log),
+        Ok(None) => Err("its copy needs a later version of the program".to_owned()),
+        Err(panic) => Err(format!("this version of the program cannot continue its copy: {panic}")),
     }
 }

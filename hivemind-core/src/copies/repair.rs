@@ -77,9 +77,8 @@ impl RegionCopies {
         let mut votes = vec![Vote { region: None, is_lost: !installed.is_empty(), is_dispensable: is_dispensable || !state.is_voter(own) }];
         for (group, region) in state.regions() {
             let has_leader = lost.iter().find(|(lost, _)| lost == group).map(|(_, has_leader)| *has_leader);
-            let role = region.name.role();
             let is_dispensable = !region.has_member(own)
-                || has_leader.unwrap_or_else(|| has_successors(&region.voters, &|member| member.performs(role.as_str())));
+                || has_leader.unwrap_or_else(|| has_successors(&region.voters, &|member| state.takes_part(member.node, &region.name)));
             votes.push(Vote { region: Some(&region.name), is_lost: has_leader.is_some(), is_dispensable });
         }
         votes

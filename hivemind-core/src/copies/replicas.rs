@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::choice::CopyInfo;
+use super::handover::{Fetch, awaits_copy};
 use super::set_aside::RegionLabel;
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies, fixed_groups};
 use crate::cluster_state::ClusterState;
@@ -45,6 +46,8 @@ pub(super) struct RegionReplicas {
     pub(super) selected: Option<(RegionName, CopyInfo)>,
     /// The groups that this node has asked to confirm a read, so that it can delete copies.
     pub(super) asked: BTreeSet<GroupId>,
+    /// The copies that this node fetches, to start their groups.
+    pub(super) fetches: BTreeMap<GroupId, Fetch>,
 }
 
 impl RegionReplicas {
@@ -119,6 +122,7 @@ impl RegionCopies {
         self.replicas.listed.clear();
         self.replicas.deleted.clear();
         self.replicas.asked.clear();
+        self.replicas.fetches.clear();
     }
 
     /// The control plane has chosen the voters of a region.
@@ -135,6 +139,9 @@ impl RegionCopies {
         let node = host.ctx.node;
         if self.replicas.writing.contains(&group) || host.groups.failures().awaits_log(group) {
             return;
+        }
+        if awaits_copy(group, region) && region.leaving.contains(&node) && !host.view().has_taken_part(group) {
+            return self.hold_copy(group, region, host);
         }
         let can_run = host.groups.can_run(group, region.name.as_str()) || host.ctx.settings.has_bug(InjectedBug::DaemonRunsStateMachine);
         if !can_run || !self.leave_fixed_group(group, region, host) {
@@ -161,7 +168,7 @@ impl RegionCopies {
         // A node that is late gets its data from the leader, like a learner.
         let founders = (!region.has_started && region.reported.contains(&node)).then(|| region.reported.clone());
         if region.recovered_from.is_some() && founders.is_some() && !was_voter {
-            return self.continue_region(group, &region.name, host);
+            return self.continue_region(group, region, host);
         }
         let part = RegionPart { founders, log: self.recovered_logs.remove(&group) };
         host.groups.regions_mut().start(group, (node, was_voter), part, host.raft_seed, &mut host.ctx);
@@ -251,7 +258,7 @@ impl RegionCopies {
             NewLog::Continued { log, source } => {
                 // If the node has given up its id meanwhile, the new log is dropped, and the source is still needed.
                 if host.view().has_taken_part(group) {
-                    self.delete_copies(|copy| copy.label == *source);
+                    self.delete_copies(|copy| Some(&copy.label) == source.as_deref());
                 }
                 Some(log)
             }
@@ -281,6 +288,7 @@ impl RegionCopies {
         confirmation
             .or_else(|| host.groups.overview().led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host)))
             .or_else(|| host.groups.programs().into_iter().find_map(|name| fixed_groups::adoption(name, state, host)))
+            .or_else(|| self.offer_of_fixed_copy(state, host))
     }
 
     /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_records::internal::{Query, wire};
 
+use super::fixed_copies::region_of_fixed_group;
+use super::handover::is_awaited;
 use super::set_aside::{CopyLabel, Place, SetAsideCopy};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
-use crate::groups::FrozenCopy;
+use crate::groups::{FrozenCopy, LogEnd, OpaqueCopy, probe, snapshot_time};
 use crate::ids::{GroupId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::own_membership::Phase;
@@ -48,9 +49,9 @@ impl ControlCopy {
 
 impl RegionCopies {
     /// All data that this node has in its replica or log of a group.
-    fn freeze(&mut self, group: GroupId, host: &mut HostAccess<'_>) -> Option<(CopyLabel, Box<dyn FrozenCopy>)> {
+    pub(super) fn freeze(&mut self, group: GroupId, host: &mut HostAccess<'_>) -> Option<(CopyLabel, Box<dyn FrozenCopy>)> {
         debug_assert!(
-            !self.recovered_logs.contains_key(&group) || host.groups.overview().runs(group).is_none(),
+            !self.recovered_logs.contains_key(&group) || !host.groups.overview().has_data(group),
             "an old log hides the replica of {group:?}"
         );
         let identity = host.identity.as_ref()?;
@@ -59,10 +60,13 @@ impl RegionCopies {
         let (end, data) = match self.recovered_logs.get(&group) {
             // The node has not acknowledged anything of a log that its identity does not list.
             Some(_) if !identity.raft_groups.contains(&group) => return None,
+            // The program may be missing, or may be a version that cannot apply the log.
+            Some(log) if group.is_state_machine() => (LogEnd::of(log, snapshot_time)?, OpaqueCopy::of_log(log)?.into_frozen()),
             Some(log) => Region::group(group, "").with_files(self.files()).freeze_log(node, log, host.raft_seed, &mut host.ctx)?,
+            None if group.is_state_machine() => host.groups.contents().freeze(group, host.ctx.keys)?,
             None => host.groups.contents().data::<Region>(group).and_then(|_| host.groups.contents().freeze(group, host.ctx.keys))?,
         };
-        let region = self.set_aside.label_of(group);
+        let region = self.label_of(group, &host.view());
         Some((CopyLabel { region, group, history, end, revision: data.revision(host.ctx.keys), control: None }, data))
     }
 
@@ -93,7 +97,8 @@ impl RegionCopies {
         for SetAsideCopy { label, place } in self.set_aside.take(|copy| matches!(copy.place, Place::Log { .. }) && is_selected(copy)) {
             if let Place::Log { data, ballot, .. } = place {
                 let group = label.group;
-                let write = self.set_aside.store(label, &*data);
+                // If a program panics, its log stays on disk. The next start sets that aside without the program.
+                let Some(write) = self.set_aside.store(label, &*data) else { continue };
                 self.clear_region_log(group, ballot, vec![write]);
             }
         }
@@ -128,10 +133,10 @@ impl RegionCopies {
     /// Keeps all copies until an operator deletes them, because their groups may have lost acknowledged records.
     pub(crate) fn keep_all_as_differing(&mut self, mut control: Option<ControlCopy>, host: &mut HostAccess<'_>) {
         self.remember_region_labels(&host.view());
-        let groups: Vec<GroupId> = [GLOBAL].into_iter().chain(host.view().own_groups()).collect();
+        let groups: Vec<GroupId> = [GLOBAL].into_iter().chain(host.view().own_groups()).chain(host.view().fixed_groups()).collect();
         for group in groups {
             if let Some((label, data)) = self.freeze(group, host) {
-                self.set_differing_copy_aside(group, label.end, &*data, control.take(), &host.view());
+                self.set_differing_copy_aside(group, label.end, &*data, control.take(), host);
             }
         }
     }
@@ -166,7 +171,7 @@ impl RegionCopies {
         }
         label.control = control.map(ControlCopy::encode);
         let write = self.set_aside.store(label, &*data);
-        self.outputs.push_back(Output::Persist(write));
+        self.outputs.extend(write.map(Output::Persist));
     }
 
     pub(super) fn delete_copies_of_deleted_regions(&mut self, host: &HostView<'_>) {
@@ -184,13 +189,13 @@ impl RegionCopies {
         let now = host.ctx.now.time;
         self.store_copies(|copy| matches!(copy.place, Place::Log { until, .. } if until <= now));
         let Some(state) = host.own.cluster_state else { return };
+        self.review_fetches(state, &mut host.ctx);
         let held = self.set_aside.copies.iter().filter(|copy| is_held_by_group(&copy.label, state, &host.view()));
         let groups: Vec<GroupId> = held.map(|copy| copy.label.group).collect();
         for group in groups {
             if self.replicas.asked.insert(group) {
                 let request = RequestId(FIRST_REQUEST + u64::from(group.0));
-                let query = wire::encode_query(&Query::Streams {});
-                host.groups.query(request, group, query.into(), true, &mut host.ctx);
+                host.groups.query(request, group, probe(group).into(), true, &mut host.ctx);
             }
         }
     }
@@ -217,10 +222,13 @@ impl RegionCopies {
 
     /// One problem for each region of which this node has a copy that the cluster does not use.
     pub(crate) fn copy_problems(&self, host: &HostView<'_>) -> Vec<String> {
-        let unlisted = self.unlisted_groups(host).into_iter().map(|group| self.set_aside.labels.get(&group).map(|label| &label.name));
-        let names: BTreeSet<Option<&RegionName>> = self.set_aside.copies.iter().map(|copy| copy.label.name()).chain(unlisted).collect();
-        let set_aside = names.into_iter().map(|name| {
-            let region = name.map_or_else(|| "an unknown region".to_owned(), |name| format!("the region {name}"));
+        let unused = self.set_aside.copies.iter().map(|copy| &copy.label).filter(|label| !is_awaited(label, host));
+        let mut names: BTreeSet<(&str, Option<&RegionName>)> = unused.map(|label| (label.group.kind(), label.name())).collect();
+        for group in self.unlisted_groups(host) {
+            names.insert((group.kind(), self.set_aside.labels.get(&group).map(|label| &label.name)));
+        }
+        let set_aside = names.into_iter().map(|(kind, name)| {
+            let region = name.map_or_else(|| format!("an unknown {kind}"), |name| format!("the {kind} {name}"));
             format!(
                 "this host has set aside a copy of {region}, because it may have records that no running voter has; `hivemind region copies` \
                  lists all copies, and says how to use or delete one"
@@ -232,14 +240,18 @@ impl RegionCopies {
                  move the file elsewhere and restart the daemon"
             )
         });
-        set_aside.chain(unreadable).collect()
+        set_aside.chain(unreadable).chain(self.handover_problems(host)).chain(self.fixed_copy_problem(host)).collect()
     }
 }
 
 /// Whether a copy is not needed any more if its group confirms a read.
 fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>) -> bool {
-    if label.differs() {
+    if label.differs() || is_awaited(label, host) {
         return false;
+    }
+    if label.group.is_fixed_group() {
+        let is_same_group = region_of_fixed_group(state, label.group).is_none_or(|(group, _)| state.continues_fixed_group(group));
+        return is_same_group && label.history == state.epoch().history();
     }
     if label.group != GLOBAL {
         return state.regions().contains_key(&label.group) && !is_of_other_history(label, state);

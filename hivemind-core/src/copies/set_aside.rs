@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::choice::CopyInfo;
 use crate::caught_panic::catch_panic;
-use crate::groups::{FrozenCopy, LogEnd, SnapshotError};
+use crate::groups::{FrozenCopy, LogEnd, OpaqueCopy, SnapshotError};
 use crate::ids::{Epoch, GroupId};
 use crate::keys::Keys;
 use crate::regions::{GLOBAL, Region};
@@ -30,6 +30,12 @@ use crate::wire::region::{RegionInfo, RegionName};
 const VERSION: u8 = 1;
 /// The maximum size of an encoded [`CopyLabel`], which can contain the state of the control plane.
 const MAX_LABEL_BYTES: usize = 1 << 30;
+
+/// The number of voters of a region whose size the node does not know.
+pub(super) const DEFAULT_SIZE: u8 = 3;
+
+/// Why a state machine stops if its copy cannot be [stored](SetAsideCopies::store).
+pub(super) const SNAPSHOT_PANICS: &str = "its copy cannot be set aside, because its program panics in `snapshot`";
 
 /// The tag in [`CopyLabel::history`] if no history is known to have all records of the copy.
 pub(super) const NO_HISTORY: u64 = u64::MAX;
@@ -91,7 +97,15 @@ pub(super) struct SetAsideCopy {
 }
 
 impl SetAsideCopy {
-    /// Calls a function with the data.
+    /// The [encoding](FrozenCopy::encode) of the data. For a state machine, that may run its program, and panic.
+    pub(super) fn to_bytes(&self) -> Bytes {
+        match &self.place {
+            Place::Log { data, .. } => data.to_bytes(),
+            Place::Slot { data, .. } => data.clone(),
+        }
+    }
+
+    /// Calls a function with the records.
     ///
     /// # Errors
     /// [`SnapshotError`]: a newer version wrote the data, one of its files is damaged, or an entry panics.
@@ -100,6 +114,7 @@ impl SetAsideCopy {
         files: Option<&Arc<dyn Files>>,
         call: impl FnOnce(&dyn FrozenCopy) -> Result<T, ReadError>,
     ) -> Result<T, SnapshotError> {
+        debug_assert!(self.label.group.has_records(), "only its program reads a state machine");
         let data = match &self.place {
             Place::Log { data, .. } => data,
             Place::Slot { data, .. } => &Region::group(self.label.group, "").with_files(files).decode_copy(data)?,
@@ -164,8 +179,9 @@ impl SetAsideCopies {
     }
 
     /// Puts a copy into a free slot, and returns the write. A copy that is there already is replaced: a crash may have come before its log
-    /// was cleared.
-    pub(super) fn store(&mut self, label: CopyLabel, data: &dyn FrozenCopy) -> Write {
+    /// was cleared. `None` if the program of a state machine panics; its log must stay then.
+    pub(super) fn store(&mut self, label: CopyLabel, data: &dyn FrozenCopy) -> Option<Write> {
+        let data = if label.group.is_state_machine() { catch_panic(|| data.to_bytes()).ok()? } else { data.to_bytes() };
         let slot_of = |copy: &SetAsideCopy| if let Place::Slot { slot, .. } = copy.place { Some(slot) } else { None };
         let is_same =
             |copy: &SetAsideCopy| (copy.label.group, copy.label.end, copy.label.revision) == (label.group, label.end, label.revision);
@@ -173,10 +189,22 @@ impl SetAsideCopies {
             self.take(|copy| is_same(copy) && copy.label.differs() == label.differs() && slot_of(copy).is_some()).first().and_then(slot_of);
         let is_free = |slot: &GroupId| !self.unreadable.contains(slot) && self.copies.iter().all(|copy| slot_of(copy) != Some(*slot));
         let slot = same.or_else(|| (1..u16::MAX).map(GroupId::slot).find(is_free)).expect("the disk is full before all slots are");
+        Some(self.fill(slot, label, &data))
+    }
+
+    /// Changes the label of a copy in a slot, with one write.
+    pub(super) fn relabel(&mut self, former: &CopyLabel, label: CopyLabel) -> Option<Write> {
+        let index = self.copies.iter().position(|copy| copy.label == *former)?;
+        let Place::Slot { slot, .. } = self.copies[index].place else { return None };
+        let data = self.copies.remove(index).to_bytes();
+        Some(self.fill(slot, label, &data))
+    }
+
+    fn fill(&mut self, slot: GroupId, label: CopyLabel, data: &[u8]) -> Write {
         let mut bytes = vec![VERSION];
         codec::encode_into(&label, &mut bytes);
         let start = bytes.len();
-        data.encode(&mut bytes);
+        bytes.extend_from_slice(data);
         let bytes = Bytes::from(bytes);
         self.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data: bytes.slice(start..) } });
         write_slot(slot, bytes)
@@ -210,11 +238,20 @@ impl RestoredCopies {
         epoch: Epoch,
         keys: &dyn Keys,
     ) -> Result<Write, SnapshotError> {
-        let (end, data) = Region::group(group, "").copy_of_snapshot(snapshot)?;
+        let (end, data) = copy_of_backup(group, snapshot)?;
         let region = Some(RegionLabel { name: region.name.clone(), size: region.size });
         let label = CopyLabel { region, group, history: epoch.history(), end, revision: data.revision(keys), control: None };
-        Ok(self.0.store(label, &*data))
+        Ok(self.0.store(label, &*data).expect("a restore runs no program"))
     }
+}
+
+/// The part of a backup that a region has, and the end of a log that begins with it.
+pub(crate) fn copy_of_backup(group: GroupId, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+    if !group.is_state_machine() {
+        return Region::group(group, "").copy_of_snapshot(snapshot);
+    }
+    let copy = OpaqueCopy::of_backup(snapshot)?;
+    Ok((LogEnd::of_backup(copy.time()), copy.into_frozen()))
 }
 
 fn write_slot(slot: GroupId, bytes: Bytes) -> Write {

@@ -3,11 +3,10 @@
 use bytes::Bytes;
 
 use super::set_aside::decode_slot;
-use crate::groups::{replay_of_copy, replay_of_log};
+use crate::groups::{OpaqueCopy, OpaqueLog, replay_of_copy, replay_of_log};
 use crate::ids::GroupId;
 use crate::raft::replay::{CopyEnd, Replay, StoredLog};
 use crate::raft::{LogEnd, StateMachine};
-use crate::regions::GLOBAL;
 use crate::storage::RecoveredRaftLog;
 use crate::wire::region::RegionName;
 
@@ -33,6 +32,7 @@ pub(crate) struct StoredCopy {
     pub(crate) region: Option<RegionName>,
     /// Whether it was set aside because it differed from the copies of the other voters.
     pub(crate) differs: bool,
+    pub(crate) is_set_aside: bool,
     pub(crate) place: String,
     pub(crate) loss: Option<String>,
     pub(crate) replay: Box<dyn Replay>,
@@ -48,8 +48,9 @@ impl FoundLog {
                 return copies.ok_or_else(|| "it is damaged, or of a newer version".to_owned());
             }
             GroupId::CONTROL => StoredLog::<C>::decode(&self.log).map(|log| Box::new(log) as Box<dyn Replay>),
-            group if group == GLOBAL || group.is_created_region() => replay_of_log(&self.log),
-            _ => return Err("it is the state machine of a program, and only that program can apply its log".to_owned()),
+            group if group.has_records() => replay_of_log(&self.log),
+            group if group.is_state_machine() => OpaqueLog::decode(&self.log).map(|log| Box::new(log) as Box<dyn Replay>),
+            _ => return Err("it has neither records nor a state machine".to_owned()),
         };
         Ok(vec![self.copy(self.group, replay.map_err(|error| error.to_string())?)])
     }
@@ -57,7 +58,10 @@ impl FoundLog {
     /// A copy of `global` can have the state of the control plane with it. Both have the same id.
     fn copies_in_slot<C: StateMachine + 'static>(&self, content: &Bytes) -> Option<Vec<StoredCopy>> {
         let (label, data) = decode_slot(content)?;
-        let replay = replay_of_copy(&data, label.end).ok()?;
+        let replay = match label.group.is_state_machine() {
+            true => OpaqueCopy::decode(&data).ok()?.into_replay(label.end),
+            false => replay_of_copy(&data, label.end).ok()?,
+        };
         let mut copies = vec![StoredCopy { region: label.name().cloned(), differs: label.differs(), ..self.copy(label.group, replay) }];
         if let Some(state) = label.control.as_ref().and_then(|control| C::decode(control).ok()) {
             let replay = Box::new(StoredLog::of_commands(state, &[], LogEnd::of_backup(label.end.time)));
@@ -73,6 +77,7 @@ impl FoundLog {
             group,
             region: None,
             differs: false,
+            is_set_aside: self.group.slot_number().is_some(),
             place: self.place.clone(),
             loss: self.loss.clone(),
             replay,

@@ -62,6 +62,13 @@ impl<'a> Contents<'a> {
         group.describe_entry_panic(&panic?)
     }
 
+    /// The name of a state machine whose fixed group has stopped, or will stop when its entries are committed.
+    pub(crate) fn stopped_fixed_group(self, keys: &dyn Keys) -> Option<&'a str> {
+        let mut fixed = self.groups.iter().filter(|(id, _)| id.is_fixed_group()).map(|(_, group)| group);
+        let stopped = fixed.find(|group| group.has_stopped_with_log() || group.replica.wait().coming_panic(keys).is_some())?;
+        Some(&stopped.name)
+    }
+
     /// The time of the last command in each log, by the clock of the log.
     pub(crate) fn recoverable_times(self, ctx: &Context<'_>) -> impl Iterator<Item = (GroupId, Timestamp)> {
         self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.wait().log_end(ctx.keys)?.time)))

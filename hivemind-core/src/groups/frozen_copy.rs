@@ -1,17 +1,18 @@
 //! The data of a replica that does not run any more.
 
+use bytes::Bytes;
+use hivemind_records::RegionState;
 use hivemind_records::store::{FileId, ReadError};
-use hivemind_records::{GLOBAL, RegionState};
 
 use super::ReplicatedData;
 use super::channel::Batch;
 use super::replicated_state::{ReplicatedState, files_of_snapshot};
 use crate::caught_panic::catch_panic;
 use crate::frame::STREAM_LIMIT;
-use crate::ids::NodeId;
+use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
 use crate::raft::replay::{Replay, StoredLog};
-use crate::raft::{LogEnd, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -21,7 +22,7 @@ const MAX_TAIL_BYTES: usize = 256 * STREAM_LIMIT;
 
 /// All that a replica had, with the type of the data erased.
 pub(crate) trait FrozenCopy: Send {
-    /// See [`ReplicatedData::last_revision`]. Includes the commands that are not known to be committed.
+    /// See [`ReplicatedData::last_revision`]; for a state machine, its position. Includes the commands that are not known to be committed.
     fn revision(&self, keys: &dyn Keys) -> u64;
     /// Appends the encoding that [`InstalledGroup::decode_copy`](super::InstalledGroup::decode_copy) reads.
     fn encode(&self, bytes: &mut Vec<u8>);
@@ -29,6 +30,12 @@ pub(crate) trait FrozenCopy: Send {
     fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError>;
     /// The log with which `voter` continues the data alone, in a new Raft group. New revisions are above `revision`.
     fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> Result<RecoveredRaftLog, ReadError>;
+
+    fn to_bytes(&self) -> Bytes {
+        let mut bytes = Vec::new();
+        self.encode(&mut bytes);
+        bytes.into()
+    }
 }
 
 pub(super) struct Frozen<D> {
@@ -43,8 +50,8 @@ fn decode_tail(bytes: &[u8]) -> Result<(Vec<Proposal<Batch>>, usize), SnapshotEr
 }
 
 /// The files that the [encoded](FrozenCopy::encode) copy of a region names.
-pub(crate) fn files_of_copy(bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
-    files_of_snapshot(GLOBAL, &bytes[decode_tail(bytes)?.1..])
+pub(crate) fn files_of_copy(group: GroupId, bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    files_of_snapshot(group, &bytes[decode_tail(bytes)?.1..])
 }
 
 /// Decodes the log of a region, for the backup of a stopped node.
@@ -64,6 +71,12 @@ impl<D: ReplicatedData> Frozen<D> {
         Ok(Frozen { state: StateMachine::decode(&bytes[read..])?, tail })
     }
 
+    /// The position after the tail, without applying it. A command that the log has twice counts twice.
+    pub(super) fn final_position(&self) -> u64 {
+        let commands = self.tail.iter().filter(|proposal| !RaftGroup::<ReplicatedState<D>>::is_internal(proposal.id));
+        self.state.position().0 + commands.map(|proposal| proposal.command.len() as u64).sum::<u64>()
+    }
+
     fn apply_tail(&self, mut state: ReplicatedState<D>, keys: &dyn Keys) -> Result<ReplicatedState<D>, ReadError> {
         for proposal in &self.tail {
             state.apply(proposal, keys)?;
@@ -74,6 +87,9 @@ impl<D: ReplicatedData> Frozen<D> {
 
 impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
     fn revision(&self, keys: &dyn Keys) -> u64 {
+        if self.state.region().is_none() {
+            return self.final_position();
+        }
         // The tail may need a damaged file, or have the entry that has stopped the other voters.
         let applied = catch_panic(|| self.apply_tail(self.state.clone(), keys).ok()).ok().flatten();
         applied.as_ref().unwrap_or(&self.state).data.last_revision()

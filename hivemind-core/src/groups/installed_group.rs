@@ -55,6 +55,10 @@ impl InstalledGroup {
         self
     }
 
+    pub(crate) fn is_program(&self) -> bool {
+        self.program.is_some()
+    }
+
     pub(crate) fn id(&self) -> GroupId {
         self.id
     }

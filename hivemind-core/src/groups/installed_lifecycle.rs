@@ -60,7 +60,7 @@ impl InstalledLifecycle<'_> {
     /// Groups that have stopped on this node are left out.
     pub(crate) fn logs_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
         // An empty state machine would hide the copies of other hosts.
-        let continued = self.iter_mut().filter(|(id, group)| !(id.is_state_machine() && group.is_unused()));
+        let continued = self.iter_mut().filter(|(id, group)| !(id.is_state_machine() && group.replica.status.position.is_none()));
         continued.filter_map(|(id, group)| Some((id, group.log_as_sole_voter(generation, steps, ctx)?))).collect()
     }
 

@@ -91,8 +91,7 @@ pub(crate) fn snapshot_data(snapshot: &[u8]) -> Result<&[u8], SnapshotError> {
 
 /// The files that the snapshot of a group names.
 pub(crate) fn files_of_snapshot(group: GroupId, snapshot: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
-    let is_region = group == hivemind_records::GLOBAL || group.is_created_region();
-    if is_region { hivemind_records::files_of_snapshot(snapshot_data(snapshot)?) } else { Ok(Vec::new()) }
+    if group.has_records() { hivemind_records::files_of_snapshot(snapshot_data(snapshot)?) } else { Ok(Vec::new()) }
 }
 
 fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replication<O>, &[u8]), SnapshotError> {

@@ -5,6 +5,7 @@ pub(crate) mod channel;
 mod clock;
 pub(crate) mod comparison;
 pub(crate) mod copy_report;
+mod handover;
 pub(crate) mod items;
 mod peer;
 mod site;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use self::channel::{Request, Response};
 pub(crate) use self::clock::ClockMessage;
 use self::comparison::ComparisonMessage;
+pub(crate) use self::handover::HandoverMessage;
 pub(crate) use self::peer::{EncodedPeerMessage, PeerMessage};
 pub(crate) use self::site::SiteMessage;
 use crate::control_outcome::ControlOutcome;
@@ -53,6 +55,10 @@ pub(crate) enum NodeMessage {
         message: ComparisonMessage,
     },
     Clock(ClockMessage),
+    Handover {
+        group: GroupId,
+        message: HandoverMessage,
+    },
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     #[serde(skip)]

@@ -10,15 +10,16 @@ use hivemind_records::internal::{leave_out_damaged_streams, mark_missing_as_lost
 use hivemind_records::store::{File, Files, ReadError};
 use hivemind_records::{RegionState, StreamName};
 use protobuf::Message as _;
-use raft::eraftpb::{Entry, Snapshot};
+use raft::eraftpb::{Entry, EntryType, HardState, Snapshot};
 use thiserror::Error;
 
 use super::log_entry::{self, EntryContent};
 use super::message_validation::decode_state;
 use super::recovery::usable_entries;
-use super::{LogEnd, RecoverError, SnapshotEncoder as _, StateMachine};
+use super::{BOOTSTRAP_POSITION, LogEnd, RecoverError, SnapshotEncoder as _, StateMachine, bootstrap_log, raft_log};
 use crate::caught_panic::catch_panic;
 use crate::frame::STREAM_LIMIT;
+use crate::ids::NodeId;
 use crate::keys::Keys;
 use crate::storage::RecoveredRaftLog;
 use crate::time::Timestamp;
@@ -122,10 +123,53 @@ impl<S: StateMachine> StoredLog<S> {
 
     /// A copy that was set aside. Its commands have lost their indexes, so they get the last ones of its log.
     pub(crate) fn of_commands(state: S, commands: &[Proposal<S::Command>], end: LogEnd) -> Self {
-        let base = end.index.saturating_sub(commands.len() as u64);
+        // The end of a copy from a backup does not count its commands.
+        let last = end.index.max(commands.len() as u64);
+        let base = last - commands.len() as u64;
         let contents = commands.iter().map(|proposal| EntryContent::Command(codec::encode(proposal).into()));
-        StoredLog { state, entries: (base + 1..).zip(contents).collect(), range: base..=end.index, last_term: end.term }
+        StoredLog { state, entries: (base + 1..).zip(contents).collect(), range: base..=last, last_term: end.term }
     }
+
+    /// The state before all entries.
+    pub(crate) fn first_state(&self) -> &S {
+        &self.state
+    }
+
+    /// The commands in the entries up to `last`.
+    pub(crate) fn commands(&self, last: u64) -> Result<Vec<Proposal<S::Command>>, ReplayError> {
+        let mut commands = Vec::new();
+        for (index, entry) in self.entries.iter().take_while(|(index, _)| *index <= last) {
+            if let EntryContent::Command(bytes) = entry {
+                let decoded = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes);
+                commands.push(decoded.map_err(|_| ReplayError::Entry { index: *index, fault: EntryFault::Unknown })?);
+            }
+        }
+        Ok(commands)
+    }
+}
+
+/// A new log in which these commands are committed, and wait to be applied.
+pub(crate) fn log_of_commands<S: StateMachine>(state: S, commands: &[Proposal<S::Command>]) -> RecoveredRaftLog {
+    let (base, term) = BOOTSTRAP_POSITION;
+    let mut entries = Vec::new();
+    for (index, proposal) in (base + 1..).zip(commands) {
+        let context = codec::encode(&proposal.id).into();
+        entries.push(Entry { index, term, context, data: codec::encode(proposal).into(), ..Entry::default() });
+    }
+    let hard_state = HardState { term, commit: base + entries.len() as u64, ..HardState::default() };
+    let mut log = bootstrap_log(state);
+    log.apply(raft_log::log_write(Some(&hard_state), &entries));
+    log
+}
+
+/// Whether `node` is the only voter throughout a log, which then has all acknowledged commands.
+pub(crate) fn has_sole_voter(log: &RecoveredRaftLog, node: NodeId) -> bool {
+    let Some(Ok(snapshot)) = log.snapshot.as_ref().map(|stored| Snapshot::parse_from_carllerche_bytes(&stored.bytes)) else { return false };
+    let first = snapshot.get_metadata().get_conf_state();
+    let mut entries = log.entries.iter().map(|stored| Entry::parse_from_carllerche_bytes(&stored.bytes));
+    first.voters == [node.as_u64()]
+        && first.voters_outgoing.is_empty()
+        && entries.all(|entry| entry.is_ok_and(|entry| entry.get_entry_type() == EntryType::EntryNormal))
 }
 
 /// An [early entry](super::backlog) gets the index of the entry that it precedes.

@@ -76,11 +76,11 @@ pub(crate) struct KeySet {
 impl KeySet {
     /// The id with which drivers address it.
     pub(crate) fn group() -> GroupId {
-        GroupId::of_state_machine(&eu())
+        GroupId::of_state_machine("eu")
     }
 
     pub(crate) fn installed() -> InstalledGroup {
-        InstalledGroup::new(KeySet::group(), KeySet::default()).into_state_machine(eu())
+        InstalledGroup::state_machine(eu(), KeySet::default())
     }
 
     /// Returns whether the key was confirmed.

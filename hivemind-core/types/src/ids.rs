@@ -384,6 +384,12 @@ impl GroupId {
         self.0 & Self::STATE_MACHINE_BIT != 0
     }
 
+    /// Whether this is the [fixed id](GroupId::of_state_machine) of a state machine.
+    #[doc(hidden)]
+    pub fn is_fixed_group(self) -> bool {
+        self.is_state_machine() && !self.is_created_region()
+    }
+
     /// Whether the group replicates records: those of `global`, or of a created region.
     pub fn has_records(self) -> bool {
         self == Self::GLOBAL || (self.is_created_region() && !self.is_state_machine())

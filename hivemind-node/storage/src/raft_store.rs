@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 use raft_engine::env::DefaultFileSystem;
 
@@ -159,7 +158,7 @@ impl RaftStore {
 
     /// Whether a region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
     fn has_region_data(&self) -> bool {
-        self.folders.groups_with_snapshots().into_iter().any(|group| group == GLOBAL || group.is_created_region())
+        self.folders.groups_with_snapshots().into_iter().any(|group| group.has_records() || group.is_state_machine())
     }
 
     fn write_snapshot(&mut self, owner: LogOwner, group: GroupId, snapshot: &RaftSnapshot) -> Result<(), WriteError> {

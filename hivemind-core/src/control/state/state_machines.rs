@@ -57,11 +57,20 @@ impl ReplicatedState {
     /// If another host of a state machine is left, that may have a newer copy, so an operator must choose.
     pub(super) fn continue_state_machines(&mut self, node: NodeId, lost: &[NodeId]) {
         for (group, region) in self.cluster_state.regions().clone() {
-            let has_copy = region.reported.contains(&node) || region.leaving.contains(&node);
+            // A copy that has stopped can be far behind, so the recovery does not name it.
+            let is_usable = self.cluster_state.recovery().is_some_and(|signed| signed.recovery.kept_until.contains_key(&group));
+            let has_copy = is_usable && (region.reported.contains(&node) || region.leaving.contains(&node));
             let has_other_host = region.members().any(|member| member != node && !lost.contains(&member));
             let works_alone = region.reported.iter().chain(&region.voters).all(|voter| *voter == node);
-            if group.is_state_machine() && has_copy && !has_other_host && !works_alone {
-                let continued = self.go_back_to_copy(group, node);
+            let source = match region.reported.is_empty() {
+                // The lost voters may have chosen a first voter for a held copy, and no group may begin twice.
+                true => region.leaving.get(&node).or(region.leaving.first()).copied(),
+                false => (has_copy && !has_other_host && !works_alone).then_some(node),
+            };
+            if let Some(source) = source
+                && group.is_state_machine()
+            {
+                let continued = self.go_back_to_copy(group, source);
                 debug_assert!(continued.is_ok(), "a new generation has ids for all regions");
             }
         }

@@ -8,6 +8,11 @@ pub fn entry_panic(machine: &Machine, region: GroupId) -> Option<String> {
     machine.groups.contents().entry_panic(region, &*machine.keys)
 }
 
+/// The name of a state machine that keeps this voter from recovering the cluster, because it has stopped here.
+pub fn stopped_state_machine(machine: &Machine) -> Option<String> {
+    machine.groups.contents().stopped_fixed_group(&*machine.keys).map(str::to_owned)
+}
+
 /// Fails a test or a simulation if a replica has panicked. The machine catches such a panic and stops only that group, which would hide
 /// a broken assertion.
 ///

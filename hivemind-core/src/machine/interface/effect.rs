@@ -166,6 +166,9 @@ pub enum RecoveryError {
         "the region global has stopped on this host, so it cannot set its copy aside; repair what `hivemind problems` shows, and try again"
     )]
     GlobalHasStopped,
+    /// The same for a state machine that has the voters of the cluster.
+    #[error("a state machine has stopped on this host, and its data would be lost; repair what `hivemind problems` shows, and try again")]
+    StateMachineHasStopped,
     /// The cluster would continue with a copy that has differed from those of the other voters.
     #[error(
         "the copy of this host has differed from those of the other voters, and may have wrong data. Prefer another voter: stop the daemon \

@@ -330,6 +330,7 @@ impl Machine {
         self.admission.set_previous(self.node());
         let control = self.control_copy();
         self.with_copies(|copies, host| copies.set_all_copies_aside(control, host));
+        let are_fixed_copies_set_aside = self.with_copies(RegionCopies::set_fixed_copies_aside);
         // Removes the id together with the Raft log, so that the node never votes again under that id.
         // After a failed write, a log may exist that the identity does not list.
         let has_voted = self.has_voted() || self.awaits_group_logs();
@@ -346,7 +347,7 @@ impl Machine {
             };
             // The driver keeps the files of each region that still has data at the last write. Only they have the records of a stopped replica.
             let mut drop_logs = Vec::new();
-            if is_global_set_aside {
+            if is_global_set_aside && are_fixed_copies_set_aside {
                 drop_logs.push(self.copies.drop_raft_logs(true));
             }
             drop_logs.push(self.copies.drop_raft_logs(false));

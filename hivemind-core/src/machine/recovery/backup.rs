@@ -21,15 +21,15 @@ use hivemind_records::store::{File, FileId, Files, ReadError};
 use thiserror::Error;
 
 use super::recovery_notice::notice_of_voter;
+use crate::caught_panic::catch_panic;
 use crate::cluster_state::ClusterState;
 use crate::control::{ControlPlane, ReplicatedState};
-use crate::copies::RestoredCopies;
-use crate::groups::{InstalledGroup, ReplicatedData as _, files_of_snapshot, snapshot_data, snapshot_time};
+use crate::copies::{RestoredCopies, copy_of_backup};
+use crate::groups::{InstalledGroup, OpaqueCopy, ReplicatedData as _, files_of_snapshot, snapshot_data, snapshot_time};
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::machine::Machine;
 use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_log};
-use crate::regions::Region;
 use crate::storage::{Identity, Write};
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
@@ -115,13 +115,23 @@ impl BackupSource {
         (backup, files)
     }
 
+    /// Leaves out a state machine whose program panics.
     fn encode_snapshots(&mut self) -> Backup {
         let encode = |encoder: &mut Box<dyn SnapshotEncoder + Send>| {
             let mut bytes = Vec::new();
             let _complete = encoder.encode_next(usize::MAX, &mut bytes);
-            bytes.into()
+            Bytes::from(bytes)
         };
-        Backup { snapshots: self.groups.iter_mut().map(|(group, encoder)| (*group, encode(encoder))).collect() }
+        let mut snapshots = BTreeMap::new();
+        // Each encoder is dropped at once, because a program must clone its state while one exists.
+        for (group, mut encoder) in std::mem::take(&mut self.groups) {
+            if !group.is_state_machine() {
+                snapshots.insert(group, encode(&mut encoder));
+            } else if let Ok(snapshot) = catch_panic(|| encode(&mut encoder)) {
+                snapshots.insert(group, snapshot);
+            }
+        }
+        Backup { snapshots }
     }
 
     /// Leaves out the groups that a function refuses.
@@ -144,7 +154,13 @@ impl Machine {
         let control = control.and_then(ControlPlane::encoder).ok_or(BackupError::NotAVoter)?;
         let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
         for (group, encoder) in self.groups.contents().encoders() {
-            groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
+            // A program can install a state machine that the cluster lacks, or that has become a region.
+            if !self.groups.is_unused(group) && self.groups.current(group) == group {
+                groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
+            }
+        }
+        for (group, copy) in self.copies.held_copies(&self.host_view()) {
+            groups.insert(group, Box::new(copy));
         }
         Ok(self.backup_source(groups))
     }
@@ -158,9 +174,40 @@ impl Machine {
 
     /// The data of one region. It is empty if this node has no copy.
     pub fn region_backup(&self, region: GroupId) -> BackupSource {
-        let encoders = self.groups.contents().encoders().filter(|(group, _)| *group == region && group.is_created_region());
+        let is_offered = region.is_created_region() || region.is_state_machine();
+        let encoders = self.groups.contents().encoders().filter(|(group, _)| *group == region && is_offered);
         self.backup_source(encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect())
     }
+}
+
+/// The data of a state machine that waits on this node for its program. No leader can confirm it.
+pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
+    let copy: Box<dyn SnapshotEncoder + Send> = Box::new(machine.copies.held_copies(&machine.host_view()).remove(&group)?);
+    Some(machine.backup_source(BTreeMap::from([(group, copy)])))
+}
+
+/// What a backup tells about a state machine without its program.
+#[derive(Clone, Copy, Debug)]
+pub struct SavedStateMachine {
+    /// The position after its last command.
+    pub position: u64,
+    /// The time of that command.
+    pub time: Timestamp,
+}
+
+impl SavedStateMachine {
+    /// Decodes all that a restore decodes.
+    ///
+    /// # Errors
+    /// The data is damaged, or of a newer version.
+    pub fn decode(snapshot: &[u8]) -> Result<Self, SnapshotError> {
+        OpaqueCopy::of_backup(snapshot).map(|copy| SavedStateMachine { position: copy.position(), time: copy.time() })
+    }
+}
+
+/// The time of the last command that a backup has of a group.
+fn saved_until(group: GroupId, snapshot: &[u8]) -> Option<Timestamp> {
+    if group.is_state_machine() { OpaqueCopy::of_backup(snapshot).ok().map(|copy| copy.time()) } else { snapshot_time(snapshot) }
 }
 
 impl Backup {
@@ -174,7 +221,7 @@ impl Backup {
     /// # Errors
     /// The data is damaged, or of another version.
     pub fn add_region(&mut self, group: GroupId, snapshot: Bytes) -> Result<(), SnapshotError> {
-        Region::group(group, "").copy_of_snapshot(&snapshot)?;
+        copy_of_backup(group, &snapshot)?;
         self.snapshots.insert(group, snapshot);
         Ok(())
     }
@@ -182,6 +229,9 @@ impl Backup {
     /// The records of a region. [Open](hivemind_records::store::FileBacked::open) them with the files of the backup. `None` if the backup
     /// does not have the region, or a newer version has written it.
     pub fn region(&self, group: GroupId) -> Option<RegionState> {
+        if group.is_state_machine() {
+            return None;
+        }
         RegionState::decode(snapshot_data(self.snapshots.get(&group)?).ok()?).ok()
     }
 
@@ -238,7 +288,7 @@ impl DecodedBackup {
         let epoch = Epoch::of_recovery(generation, number, &voter);
         let voters = state.voters().filter_map(|voter| state.member(voter));
         let lost_voters = voters.filter_map(|member| Some((member.key, *member.addresses.first()?))).collect();
-        let times = self.snapshots.iter().filter_map(|(&group, snapshot)| Some((group, snapshot_time(snapshot)?)));
+        let times = self.snapshots.iter().filter_map(|(&group, snapshot)| Some((group, saved_until(group, snapshot)?)));
         let kept_until = times.chain([(GroupId::CONTROL, self.state.log_time)]).collect();
         Some(Recovery { cluster: state.cluster(), epoch, last: position.index, kept_until, voter, addresses, lost_voters, new_ca: None })
     }
@@ -261,10 +311,14 @@ impl DecodedBackup {
         now: Timestamp,
         keys: &dyn Keys,
     ) -> Result<Vec<Write>, RestoreError> {
-        let installed: BTreeSet<GroupId> = groups.iter().map(InstalledGroup::id).collect();
+        // The state machine of a program is restored without its code, and never starts empty.
+        let groups: Vec<&InstalledGroup> = groups.iter().filter(|group| !group.is_program()).collect();
+        let installed: BTreeSet<GroupId> = groups.iter().map(|group| group.id()).collect();
         let regions = self.state.cluster_state.regions().clone();
         // A region may have been deleted during the backup.
-        if let Some(unknown) = self.snapshots.keys().find(|group| !installed.contains(group) && !group.is_created_region()) {
+        if let Some(unknown) =
+            self.snapshots.keys().find(|group| !installed.contains(group) && !group.is_created_region() && !group.is_state_machine())
+        {
             return Err(RestoreError::UnknownGroup(*unknown));
         }
         let recovery_key = self.state.cluster_state.recovery_key();
@@ -276,11 +330,20 @@ impl DecodedBackup {
         let copied: Vec<GroupId> = self.snapshots.keys().copied().filter(|group| regions.contains_key(group)).collect();
         let refused = |refusal| RestoreError::Refused(Refusal::from(refusal));
         let (node, mut state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(refused)?;
-        self.going_back.iter().try_for_each(|group| state.go_back_to_copy(*group, node)).map_err(refused)?;
+        for group in self.going_back {
+            // A state machine may have gone back together with the cluster.
+            if state.cluster_state.regions().contains_key(&group) {
+                state.go_back_to_copy(group, node).map_err(refused)?;
+            }
+        }
         let mut logs = BTreeMap::from([(GroupId::CONTROL, bootstrap_log(state))]);
         let mut set_aside = RestoredCopies::default();
         let mut copies = Vec::new();
         for (&group, snapshot) in &self.snapshots {
+            if group.is_fixed_group() && !installed.contains(&group) {
+                let copy = OpaqueCopy::of_backup(snapshot).map_err(|error| RestoreError::Snapshot { group, error })?;
+                logs.insert(group, copy.into_log(node));
+            }
             let Some(region) = regions.get(&group) else { continue };
             let write = set_aside.add(group, region, snapshot, epoch, keys).map_err(|error| RestoreError::Snapshot { group, error })?;
             copies.push(write);

@@ -125,6 +125,9 @@ impl Machine {
         if self.groups.contents().entry_panic(GLOBAL, &*self.keys).is_some() {
             return Err(RecoveryError::GlobalHasStopped);
         }
+        if self.groups.contents().stopped_fixed_group(&*self.keys).is_some() {
+            return Err(RecoveryError::StateMachineHasStopped);
+        }
         let control = self.control.as_ref().ok_or(RecoveryError::NotAVoter)?;
         let log = control.log_as_sole_voter(signed, &self.absent_members(), &context!(self)).ok_or(RecoveryError::NotAVoter)?;
         // From now on, this node must not write to the log of the former generation.
@@ -168,7 +171,9 @@ impl Machine {
         self.groups.installed_mut().stop();
         let mut writes: Vec<Write> = logs.iter().flat_map(|(&group, log)| log.writes(group)).collect();
         if let Some(identity) = &mut self.identity {
-            identity.raft_groups.retain(|group| group.is_created_region());
+            // The log of a state machine may wait for its program.
+            let waits = |group: &GroupId| group.is_fixed_group() && self.copies.waiting_groups().any(|waiting| waiting == group);
+            identity.raft_groups.retain(|group| group.is_created_region() || waits(group));
             identity.raft_groups.extend(logs.keys().copied().chain([GroupId::CONTROL]));
             writes.push(Write::Identity(identity.clone()));
         }
@@ -219,6 +224,9 @@ impl Machine {
         // To follow drops the log of `global`, and a stopped replica has nothing to set aside.
         if self.groups.failures().has_stopped_with_log(GLOBAL) {
             return Err(RecoveryError::GlobalHasStopped);
+        }
+        if !self.with_copies(|copies, host| copies.set_fixed_copies_aside(host)) {
+            return Err(RecoveryError::StateMachineHasStopped);
         }
         let (discarded, notice) = self.discard_changes(recovery);
         self.out.reports.push_back(Report::NewGeneration {

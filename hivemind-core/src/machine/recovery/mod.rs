@@ -1,6 +1,6 @@
 //! Continues a cluster that has lost the majority of its voters: on a remaining voter, or from a backup.
 
-pub(super) mod backup;
+pub(crate) mod backup;
 mod damaged_logs;
 mod generations;
 pub(crate) mod offline_backup;

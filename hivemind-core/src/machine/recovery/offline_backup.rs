@@ -123,6 +123,9 @@ impl OfflineBackup {
         for (group, region) in state.regions() {
             self.add_group(*group, region.name.as_str(), files, keys)?;
         }
+        while let Some(fixed) = self.copies.iter().map(|copy| copy.group).find(|group| group.is_fixed_group()) {
+            self.add_group(fixed, &self.name_of_fixed_group(fixed), files, keys)?;
+        }
         for copy in &self.copies {
             if self.unused.remove(&copy.id).is_some() {
                 self.missing.push(format!("the backup lacks {}: the cluster does not have its region", copy.place));
@@ -171,9 +174,21 @@ impl OfflineBackup {
         cluster_state
     }
 
+    /// The log of a state machine that is not a region has only the hash of its name.
+    fn name_of_fixed_group(&self, fixed: GroupId) -> String {
+        let chosen = self.choice.stop_before.keys().find(|name| GroupId::of_state_machine(name) == fixed);
+        chosen.cloned().unwrap_or_else(|| format!("state-machine-{fixed}"))
+    }
+
     /// Takes the copies of a group out of the list, the best one first. A region has another group after each recovery.
     fn take_copies(&mut self, group: GroupId, name: &str) -> Vec<StoredCopy> {
-        let belongs = |copy: &mut StoredCopy| copy.region.as_ref().map_or(copy.group == group, |region| region.as_str() == name);
+        let belongs = |copy: &mut StoredCopy| {
+            let has_name = match &copy.region {
+                Some(region) if !copy.group.is_fixed_group() => region.as_str() == name,
+                Some(_) | None => copy.group == group || copy.group == GroupId::of_state_machine(name),
+            };
+            has_name && copy.group.is_state_machine() == group.is_state_machine()
+        };
         let mut copies: Vec<StoredCopy> = self.copies.extract_if(.., belongs).collect();
         let is_chosen = |copy: &StoredCopy| self.choice.copy.as_ref() == Some(&copy.id);
         if copies.iter().any(is_chosen) {
@@ -181,7 +196,9 @@ impl OfflineBackup {
             // The copy in use can have the same id as a differing copy, and needs no selection.
             copies.sort_by_key(|copy| !copy.differs);
         }
-        copies.sort_by_key(|copy| Reverse((copy.group, copy.replay.end())));
+        // A fixed group keeps its id through a recovery, so a copy from before that can have a higher term.
+        let is_current = |copy: &StoredCopy| copy.group.is_fixed_group() && !copy.is_set_aside;
+        copies.sort_by_key(|copy| Reverse((copy.group, is_current(copy), copy.replay.end())));
         copies
     }
 

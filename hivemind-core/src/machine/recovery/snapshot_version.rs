@@ -13,7 +13,7 @@ pub fn newer_snapshot_format(group: GroupId, snapshot: &[u8]) -> Option<(u8, u8)
         return newer(snapshot, control::SNAPSHOT_VERSION);
     }
     match snapshot_data(snapshot) {
-        Ok(data) if group == regions::GLOBAL || group.is_created_region() => newer(data, regions::SNAPSHOT_VERSION),
+        Ok(data) if group.has_records() => newer(data, regions::SNAPSHOT_VERSION),
         Err(SnapshotError::Version { expected, .. }) => newer(snapshot, expected),
         Ok(_) | Err(_) => None,
     }

@@ -62,6 +62,7 @@ impl Machine {
             }
             NodeMessage::Comparison { group, message } => return self.dispatch_comparison(from, group, message),
             NodeMessage::Clock(message) => self.steady_clock.handle_message(from, message, &mut context!(self)),
+            NodeMessage::Handover { group, message } => self.with_copies(|copies, host| copies.handle_handover(from, group, message, host)),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),
             NodeMessage::Problems(message) => return self.handle_problems_message(from, message),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),

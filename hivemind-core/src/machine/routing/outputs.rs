@@ -138,7 +138,7 @@ impl Machine {
             GroupsOutput::Differs { group, end, data } => {
                 let control = self.control_copy();
                 self.with_copies(|copies, host| {
-                    copies.set_differing_copy_aside(group, end, &*data, control, &host.view());
+                    copies.set_differing_copy_aside(group, end, &*data, control, host);
                     copies.stop_if_it_keeps_differing(group, host);
                 });
             }
