@@ -53,11 +53,14 @@ pub struct RegionCopyReport {
     /// Whether it has differed from the copies of the other voters, and may have wrong records.
     #[serde(default)]
     pub outvoted: bool,
+    /// Whether its content is the state machine of a program. The revision then is the position of its last command.
+    #[serde(default)]
+    pub state_machine: bool,
 }
 
 impl From<RegionCopy> for RegionCopyReport {
     fn from(copy: RegionCopy) -> Self {
-        RegionCopyReport { copy, outvoted: false }
+        RegionCopyReport { copy, outvoted: false, state_machine: false }
     }
 }
 

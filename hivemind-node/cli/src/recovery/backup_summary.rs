@@ -8,6 +8,7 @@ use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::GroupId;
+use hivemind_core::internal::SavedStateMachine;
 use hivemind_core::machine::Backup;
 use hivemind_core::size_text;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
@@ -45,6 +46,8 @@ struct BackupSummary {
     has_ca_key: bool,
     encrypted: bool,
     streams: Vec<StreamSummary>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    state_machines: Vec<StateMachineSummary>,
     missing_regions: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     regions_on_ships: Vec<String>,
@@ -61,6 +64,15 @@ struct StreamSummary {
     revision: u64,
     consumers: u64,
     lost_records: u64,
+}
+
+#[derive(Serialize)]
+struct StateMachineSummary {
+    /// A backup has it only with the feature `v0-1-3`.
+    name: Option<String>,
+    bytes: u64,
+    position: u64,
+    last_command: String,
 }
 
 pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
@@ -95,6 +107,7 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
         has_ca_key: head.ca_key.is_some(),
         encrypted: is_encrypted,
         streams,
+        state_machines: state_machines_of(&head.backup, state, path)?,
         missing_regions: missing_regions(&head.backup, state),
         regions_on_ships: report_regions_on_ships(&head.backup, state, printer),
     };
@@ -127,15 +140,31 @@ fn check_values(mut region: RegionState, name: &str, files: &Arc<dyn Files>, pat
     )))
 }
 
-/// The Raft group and the name of each region.
+fn state_machines_of(backup: &Backup, state: &ClusterState, path: &Path) -> Result<Vec<StateMachineSummary>, CliError> {
+    let mut summaries = Vec::new();
+    for (group, snapshot) in backup.snapshots.iter().filter(|(group, _)| group.is_state_machine()) {
+        let undecodable = |error| unusable(path, format!("a state machine cannot be decoded: {error}; use another backup"));
+        let saved = SavedStateMachine::decode(snapshot).map_err(undecodable)?;
+        summaries.push(StateMachineSummary {
+            name: state.regions().get(group).map(|region| region.name.to_string()),
+            bytes: snapshot.len() as u64,
+            position: saved.position,
+            last_command: rfc3339(saved.time),
+        });
+    }
+    Ok(summaries)
+}
+
+/// The Raft group and the name of each region of records.
 pub(super) fn regions(state: &ClusterState) -> impl Iterator<Item = (GroupId, &str)> {
-    let created = state.regions().iter().map(|(group, region)| (*group, region.name.as_str()));
+    let created = state.record_regions().map(|(group, region)| (*group, region.name.as_str()));
     std::iter::once((GLOBAL, RegionName::GLOBAL)).chain(created)
 }
 
-/// The regions that may have records, and are not in a backup.
+/// The regions that may have data, and are not in a backup.
 fn unsaved_regions<'a>(backup: &'a Backup, state: &'a ClusterState) -> impl Iterator<Item = &'a RegionInfo> {
-    let unsaved = state.regions().iter().filter(|(group, region)| region.has_started && !backup.snapshots.contains_key(group));
+    let may_have_data = |region: &RegionInfo| region.has_started || region.recovered_from.is_some();
+    let unsaved = state.regions().iter().filter(move |(group, region)| may_have_data(region) && !backup.snapshots.contains_key(group));
     unsaved.map(|(_, region)| region)
 }
 
@@ -201,9 +230,21 @@ fn describe(summary: &BackupSummary) -> String {
         ]
     };
     let streams = table(&["REGION", "STREAM", "KIND", "RECORDS", "SIZE", "LAST REVISION", "CONSUMERS"], summary.streams.iter().map(row));
+    let state_machines = describe_state_machines(&summary.state_machines);
     format!(
         "{file} is intact, and {encrypted}\n\
          {voter} created it at {created}, {ca_key} the CA key\n\
-         cluster {cluster}, generation {generation}, {members}\n\n{streams}"
+         cluster {cluster}, generation {generation}, {members}\n\n{streams}{state_machines}"
     )
+}
+
+fn describe_state_machines(all: &[StateMachineSummary]) -> String {
+    if all.is_empty() {
+        return String::new();
+    }
+    let row = |saved: &StateMachineSummary| {
+        let name = saved.name.clone().unwrap_or_else(|| "(name not saved)".to_owned());
+        vec![name, size_text::format(saved.bytes), saved.position.to_string(), saved.last_command.clone()]
+    };
+    format!("\n{}", table(&["STATE MACHINE", "SIZE", "POSITION", "LAST COMMAND"], all.iter().map(row)))
 }

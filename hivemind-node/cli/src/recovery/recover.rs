@@ -82,6 +82,9 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
         plan.position,
         describe_plans(&regions, |_| "it continues when a majority of its voters runs".to_owned())
     ));
+    if statement.0.recovery.kept_until.keys().any(|group| group.is_state_machine()) {
+        printer.note("Each state machine that this plan does not name continues with the copy of this host.");
+    }
     confirm(args.yes, printer)?;
     let key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     let statement = match &key {

@@ -71,6 +71,9 @@ pub(crate) async fn recover(
     let body = RegionRecoveryBody { copy: copy.map(ToOwned::to_owned) };
     let region: Region = client.post(&format!("/api/v1/regions/{name}/recover"), &body).await?;
     printer.result(&region, |region| {
+        if region.hosts.iter().all(|host| !host.voter) {
+            return format!("the state machine {} continues with the copy of this host, when a host with its program joins\n", region.name);
+        }
         let voter = region.hosts.iter().find(|host| host.voter).map_or("this host".to_owned(), |host| member_name(&host.member));
         format!("the region {} continues with the copy of {voter}\n", region.name)
     })?;

@@ -8,6 +8,7 @@ use clap::Args;
 use hivemind_api::rfc3339;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
+use hivemind_core::internal::is_recovered_with_cluster;
 use hivemind_core::machine::DecodedBackup;
 use hivemind_core::role::RoleDescriptor;
 use hivemind_core::wire::region::RegionName;
@@ -69,7 +70,7 @@ pub struct RestoreArgs {
     /// repeatable
     #[arg(long = "running-host", value_name = "ADDR", value_parser = parse_peer_address)]
     pub running_hosts: Vec<SocketAddr>,
-    /// Continue this region with its records in the backup, even if its voters run. They set their copies aside; repeatable
+    /// Continue this region or state machine with its data in the backup, even if its voters run. They set their copies aside; repeatable
     #[arg(long = "reset-region", value_name = "NAME", value_parser = RegionName::new)]
     pub reset_regions: Vec<RegionName>,
     /// All other hosts are lost too, with their data folders. Frees their names, and prints the command that joins each with its former roles
@@ -103,6 +104,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     check_clock_is_set()?;
     let CheckedBackup { head, records, .. } = read_backup(&args.file, &args.keys, printer)?;
     let BackupFile { created, voter, trusted_cas, ca_key, backup } = head;
+    let has_state_machine = backup.snapshots.keys().any(|group| group.is_state_machine());
     let mut backup = backup.decode().map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();
     let in_backup = state.members().values().filter(|member| !member.is_aboard()).filter_map(|member| member.addresses.first().copied());
@@ -113,7 +115,8 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     if let Some(name) = args.reset_regions.iter().find(|name| !backup.has_region(name)) {
         return Err(CliError::Usage(format!("the backup has no records of a region {name} that you created; correct --reset-region")));
     }
-    let is_reset = |name: &RegionName| args.reset_regions.contains(name) || (args.all_hosts_lost && backup.has_region(name));
+    let has_lost_hosts = |name: &RegionName| args.all_hosts_lost || is_recovered_with_cluster(&state, name);
+    let is_reset = |name: &RegionName| args.reset_regions.contains(name) || (has_lost_hosts(name) && backup.has_region(name));
     let reset: Vec<RegionName> = state.regions().values().map(|region| region.name.clone()).filter(is_reset).collect();
     reset.iter().for_each(|name| backup.go_back(name));
     let (latest, regions) =
@@ -186,6 +189,12 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
             restored.rejoin.iter().flat_map(|rejoin| rejoin.hosts.iter().map(|host| format!("{} --name {host}\n", rejoin.command)));
         format!("this node is the only voter of generation {} of the cluster\n{}", restored.generation, commands.collect::<String>())
     })?;
+    if has_state_machine {
+        printer.note(
+            "a state machine that goes back to the backup continues when its program runs: with this data folder in place of the daemon, or \
+             on a host that joins. A program needs only the token of a join command",
+        );
+    }
     if args.all_hosts_lost {
         printer.note("within a day, run each of these commands on its host. If the host has its node.toml, only the token is needed");
         return new_node.start(args.node.foreground, printer).await;
@@ -287,7 +296,10 @@ async fn region_plan(
     let hosts = ask_for_copies(Err(cas), addresses.chain(args.running_hosts.iter().copied()), state).await?;
     let mut plans = region_plans(state, &hosts);
     plans.retain(|plan| reset.iter().all(|name| plan.name.as_deref() != Some(name.as_str())));
-    let goes_back = |name| format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside.");
+    let goes_back = |name: &RegionName| match state.is_state_machine(name) {
+        true => format!("\nThe state machine {name} goes back to its state in the backup. Its hosts set their copies aside."),
+        false => format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside."),
+    };
     let without_copy = |name: &str| match RegionName::new(name).is_ok_and(|name| backup.has_region(&name)) {
         true => format!(
             "it continues when a majority of its voters runs. If they are lost, run `hivemind region recover {name}` here afterwards, which uses \

@@ -253,10 +253,21 @@ impl NodeHandle {
         self.transport.certificate()
     }
 
+    /// Whether a majority confirms that this node has all acknowledged changes of a group.
+    pub(crate) async fn confirm_copy(&self, group: GroupId) -> Result<bool, ReadError> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::ReadGroup { group, response }).await.map_err(|_| ReadError::Stopped)?;
+        received.await.map_err(|_| ReadError::Stopped)
+    }
+
     /// The snapshot of a region and its files, if this node has a copy, and a majority of the region's voters confirms that it is current.
+    /// A state machine that waits for its program needs no confirmation.
     pub(crate) async fn region_backup(&self, group: GroupId) -> Option<(Bytes, Vec<Arc<dyn hivemind_core::storage::File>>)> {
-        self.read_group::<hivemind_core::regions::Region>(group).await?;
-        let source = self.query(move |machine| machine.region_backup(group)).await.ok()?;
+        let source = match self.query(move |machine| hivemind_core::internal::held_backup(machine, group)).await.ok()? {
+            Some(held) => held,
+            None if self.confirm_copy(group).await.ok()? => self.query(move |machine| machine.region_backup(group)).await.ok()?,
+            None => return None,
+        };
         let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files()).await.ok()?;
         let (mut backup, files) = encoded.inspect_err(|error| tracing::warn!("cannot send a region for a backup: {error}")).ok()?;
         Some((backup.snapshots.remove(&group)?, files))

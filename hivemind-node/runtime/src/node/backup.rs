@@ -1,20 +1,19 @@
 //! Creates backups of the cluster on a voter.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use hivemind_core::groups::GroupStatus;
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::internal::region_of_fixed_group;
 use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage;
+use hivemind_core::view::View;
 use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
-use tokio::sync::oneshot;
 
 use crate::backup::{BackupFile, BackupStream, FileSource, SealedText};
-use crate::driver::Request;
-use crate::enroll::RemoteRegion;
+use crate::enroll::{RemoteRegion, ask_for_copies};
 use crate::handle::{NodeHandle, ReadError};
 
 /// Why a node did not create a backup.
@@ -80,7 +79,7 @@ impl NodeHandle {
         let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
         let mut files = VecDeque::new();
         if is_current {
-            backup = self.add_other_regions(backup, &mut files).await;
+            backup = self.add_other_regions(backup, &mut files).await?;
         }
         // Other voters wait only for some minutes, so their files come first.
         files.extend(own.into_iter().map(FileSource::Own));
@@ -114,15 +113,13 @@ impl NodeHandle {
         self.query(|machine| machine.backup().map(drop)).await??;
         self.read().await?;
         // Other nodes have the data of regions in which this one does not take part.
-        let has_copy = |status: &GroupStatus| status.applied.is_some() || !status.group.is_created_region();
-        let groups = self.query(move |machine| machine.groups().filter(has_copy).map(|status| status.group).collect::<Vec<GroupId>>());
+        let with_copy = |machine: &Machine| -> Vec<GroupId> {
+            machine.groups().filter(|status| status.applied.is_some()).map(|status| status.group).collect()
+        };
         let mut confirmed = Vec::new();
-        for group in groups.await? {
-            let (response, received) = oneshot::channel();
-            let sent = self.requests.send(Request::ReadGroup { group, response }).await;
-            sent.map_err(|_| ReadError::Stopped)?;
+        for group in self.query(with_copy).await? {
             // A region without a majority does not prevent the backup of the rest.
-            if received.await.map_err(|_| ReadError::Stopped)? {
+            if self.confirm_copy(group).await? {
                 confirmed.push(group);
             } else if !group.is_created_region() {
                 return Err(ReadError::Unavailable.into());
@@ -130,35 +127,89 @@ impl NodeHandle {
         }
         let mut source = self.query(Machine::backup).await??;
         // Other copies may lack acknowledged records.
-        source.retain(|group| !group.is_created_region() || confirmed.contains(&group));
+        source.retain(|group| confirmed.contains(&group) || !(group.is_created_region() || group.is_state_machine()));
         Ok(source)
     }
 
     /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.
-    async fn add_other_regions(&self, mut backup: Backup, files: &mut VecDeque<FileSource>) -> Backup {
-        let Some(view) = self.view() else { return backup };
-        let identity = self.identity();
+    async fn add_other_regions(&self, mut backup: Backup, files: &mut VecDeque<FileSource>) -> Result<Backup, NodeBackupError> {
+        let Some(view) = self.view() else { return Ok(backup) };
         for (&group, region) in view.cluster_state.regions() {
-            let mut voters: Vec<_> = region.voters.iter().filter_map(|node| view.member(*node)).collect();
-            voters.retain(|voter| view.cluster_state.can_connect(view.node, voter.node));
+            let mut hosts: Vec<NodeId> = region.voters.iter().copied().collect();
             // A new voter may still lack records.
-            voters.sort_by_key(|voter| (!view.is_reachable(voter.node), !region.reported.contains(&voter.node)));
-            for voter in voters {
-                if backup.snapshots.contains_key(&group) {
-                    break;
-                }
-                let Some((bytes, remote)) = RemoteRegion::fetch(&identity, voter, group).await else { continue };
-                let add = move || {
-                    let known = backup.files();
-                    // The next voter may have valid data.
-                    let _ = backup.add_region(group, bytes.into());
-                    (&backup.files() - &known, backup)
-                };
-                let (added, remote) =
-                    (tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted"), Arc::new(remote));
-                files.extend(added.0.into_iter().map(|id| FileSource::Remote(Arc::clone(&remote), id)));
-                backup = added.1;
+            hosts.sort_by_key(|voter| (!view.is_reachable(*voter), !region.reported.contains(voter)));
+            // Until a restored state machine starts, a host without a vote holds it.
+            if !region.has_started {
+                hosts.extend(&region.leaving);
             }
+            backup = self.add_from(&hosts, group, backup, files, &view).await;
+        }
+        for (group, hosts) in self.hosts_of_fixed_groups(&view).await? {
+            backup = self.add_from(&hosts, group, backup, files, &view).await;
+            // No reader of the file could tell that it is missing.
+            if !backup.snapshots.contains_key(&group) {
+                return Err(BackupError::GroupUnavailable(group).into());
+            }
+        }
+        Ok(backup)
+    }
+
+    /// The state machines that are not regions yet. The cluster state does not list them, so this asks the voters.
+    async fn hosts_of_fixed_groups(&self, view: &View) -> Result<BTreeMap<GroupId, Vec<NodeId>>, ReadError> {
+        let state = &view.cluster_state;
+        let mut addresses = Vec::new();
+        for voter in state.voters().filter(|voter| *voter != view.node && view.is_reachable(*voter)).filter_map(|voter| state.member(voter))
+        {
+            addresses.extend(voter.addresses.iter().copied());
+        }
+        let identity = self.identity();
+        let mut answers = vec![self.query(Machine::region_copies).await?];
+        answers.extend(ask_for_copies(Ok(&identity), addresses, state).await.unwrap_or_default());
+        let mut hosts: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
+        // The log on a host without the program is the last choice, because it may be old.
+        for is_in_use in [true, false] {
+            for answer in &answers {
+                for copy in answer.copies.iter().filter(|copy| copy.is_replica && copy.is_in_use == is_in_use) {
+                    hosts.entry(copy.group).or_default().push(answer.node);
+                }
+            }
+        }
+        hosts.retain(|group, _| group.is_fixed_group() && region_of_fixed_group(state, *group).is_none());
+        Ok(hosts)
+    }
+
+    /// Adds a group from the first of these hosts that sends it, unless the backup has it.
+    async fn add_from(
+        &self,
+        hosts: &[NodeId],
+        group: GroupId,
+        mut backup: Backup,
+        files: &mut VecDeque<FileSource>,
+        view: &View,
+    ) -> Backup {
+        let identity = self.identity();
+        for &node in hosts {
+            if backup.snapshots.contains_key(&group) {
+                break;
+            }
+            if node == view.node {
+                let Some((snapshot, own)) = self.region_backup(group).await else { continue };
+                backup.snapshots.insert(group, snapshot);
+                files.extend(own.into_iter().map(FileSource::Own));
+                break;
+            }
+            let Some(host) = view.member(node).filter(|host| view.cluster_state.can_connect(view.node, host.node)) else { continue };
+            let Some((bytes, remote)) = RemoteRegion::fetch(&identity, host, group).await else { continue };
+            let add = move || {
+                let known = backup.files();
+                // The next host may have valid data.
+                let _ = backup.add_region(group, bytes.into());
+                (&backup.files() - &known, backup)
+            };
+            let (added, extended) = tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted");
+            let remote = Arc::new(remote);
+            files.extend(added.into_iter().map(|id| FileSource::Remote(Arc::clone(&remote), id)));
+            backup = extended;
         }
         backup
     }

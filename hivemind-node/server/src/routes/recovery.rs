@@ -8,6 +8,7 @@ use hivemind_api::model::{
     ActionOutcome, ApiErrorKind, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
 };
 use hivemind_core::ids::{NodeName, Position, PublicKey};
+use hivemind_core::internal::{is_recovered_with_cluster, stopped_state_machine};
 use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
@@ -73,6 +74,11 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     if let Err(error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey)) = planned {
         return Err(refused(error));
     }
+    if let Some(name) = request.app.handle.query(stopped_state_machine).await.map_err(|_| stopped())? {
+        return Err(conflict(format!(
+            "the state machine {name} cannot continue on this host; correct its program and restart it, or run the command on another voter"
+        )));
+    }
     let (running, copies) = tokio::join!(running_members(request, &view), all_copies(request, &view));
     let (running, (copies, _)) = (running?, copies?);
     // Members may follow a later generation, whose voters are lost too.
@@ -126,7 +132,13 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
         running_voters: running_voters.into_iter().map(member_ref_of).collect(),
         statement: statement.to_string(),
     };
-    request.respond(&view, &WholeRecoveryPlan { cluster, regions: region_plans(&view.cluster_state, &copies) })
+    let mut regions = region_plans(&view.cluster_state, &copies);
+    for (group, region) in view.cluster_state.regions() {
+        if statement.0.recovery.kept_until.contains_key(group) && is_recovered_with_cluster(&view.cluster_state, &region.name) {
+            regions.retain(|plan| plan.name.as_deref() != Some(region.name.as_str()));
+        }
+    }
+    request.respond(&view, &WholeRecoveryPlan { cluster, regions })
 }
 
 /// A host that has a newer copy of `global` than this host. This host is the first in `hosts`.

@@ -57,6 +57,7 @@ async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
     for (host, copy) in copies {
         let mut report = RegionCopyReport::from(describe_copy(host, copy));
         report.outvoted = copy.differs;
+        report.state_machine = copy.group.is_state_machine();
         list.copies.push(report);
     }
     request.respond(&view, &list)
@@ -98,13 +99,20 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
         planned.map_err(|_| stopped())?.map_err(|error| ApiError::new(ApiErrorKind::Conflict, format!("{error}; nothing was changed")))?;
     propose(request, command).await?;
     tracing::warn!(region = %name, "recovered a region from a copy of this host");
-    let started = handle.wait_for_view(|view| view.cluster_state.region(&name).is_none_or(|(_, region)| region.has_started));
+    let started = handle.wait_for_view(|view| !is_about_to_start(&view.cluster_state, &name));
     let Ok(Some(view)) = timeout_at(request.deadline, started).await else {
         let detail =
             format!("the region {name} has not started on this host yet; see `hivemind region show {name}` and `hivemind problems`");
         return Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail));
     };
     request.respond(&view, &created_region(&view, find(request, &view, &name)?.1))
+}
+
+/// A state machine that a daemon has recovered may wait long for a host with its program.
+fn is_about_to_start(state: &ClusterState, name: &RegionName) -> bool {
+    let Some((_, region)) = state.region(name) else { return false };
+    let is_up = |host| !state.has_failed(host) && state.restarting_until(host).is_none();
+    !region.has_started && (!region.voters.is_empty() || state.hosts_of_region(region).any(is_up))
 }
 
 /// Refuses a request that cannot help, because an entry of the region panics. The error has the way out.
