@@ -54,6 +54,7 @@ mod scripts;
 mod ship_watches;
 mod ships;
 mod sites;
+mod state_machine_copies;
 mod state_machine_hosts;
 mod timing;
 mod unknown_data;

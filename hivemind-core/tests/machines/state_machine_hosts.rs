@@ -19,7 +19,7 @@ use crate::regions::{cluster_of, commit, eu, propose, region, voters};
 
 /// It may vote in the cluster, and installs the state machine without the role of its region.
 const PROGRAM: NodeKind = NodeKind::VotingHost;
-const PROGRAMS: [&str; 3] = ["p1", "p2", "p3"];
+pub(crate) const PROGRAMS: [&str; 3] = ["p1", "p2", "p3"];
 
 /// A cluster of three programs, with the key `a`.
 fn programs_in(mut net: Network) -> Network {
@@ -33,12 +33,12 @@ fn programs_in(mut net: Network) -> Network {
     net
 }
 
-fn programs() -> Network {
+pub(crate) fn programs() -> Network {
     programs_in(Content::StateMachine.network())
 }
 
 /// The same after an upgrade from version 0.1.2, before its feature is enabled.
-fn upgraded_programs() -> Network {
+pub(crate) fn upgraded_programs() -> Network {
     let mut net = Content::StateMachine.network();
     net.settings.features.retain(|name| name.as_str() != feature::V0_1_3);
     let mut net = programs_in(net);
@@ -51,15 +51,15 @@ fn upgraded_programs() -> Network {
     net
 }
 
-fn enable() -> ControlOperation {
+pub(crate) fn enable() -> ControlOperation {
     ControlOperation::EnableFeature { feature: FeatureName::new(feature::V0_1_3).expect("a valid name") }
 }
 
-fn put(net: &mut Network, at: &str, key: &str) -> bool {
+pub(crate) fn put(net: &mut Network, at: &str, key: &str) -> bool {
     KeySet::put(net, at, KeySet::group(), key)
 }
 
-fn keys(net: &mut Network, at: &str) -> Vec<String> {
+pub(crate) fn keys(net: &mut Network, at: &str) -> Vec<String> {
     KeySet::keys(net, at, KeySet::group(), true).expect("it answers")
 }
 
@@ -69,7 +69,7 @@ fn assert_voters(net: &Network, expected: &[&str]) {
     assert!(region(net, expected[0]).expect("it exists").1.is_settled());
 }
 
-fn has_problem(net: &Network, at: &str, text: &str) -> bool {
+pub(crate) fn has_problem(net: &Network, at: &str, text: &str) -> bool {
     net.machine(at).status().problems.iter().any(|problem| problem.finding.message.contains(text))
 }
 

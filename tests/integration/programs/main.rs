@@ -52,6 +52,7 @@ mod queue;
 mod records;
 mod reference_pages;
 mod refusals;
+mod region_backups;
 mod regions;
 mod registered_services;
 mod registry;

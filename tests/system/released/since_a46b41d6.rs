@@ -22,6 +22,11 @@ hivemind_test_support::for_each_release! {
     fn a_program_continues_with_the_snapshot_and_the_log_of_its_state_machine() {
         super::continue_program(concat!(commit!(), "/state-machine"));
     }
+
+    #[test]
+    fn the_backup_and_the_folder_of_a_program_restore_its_state_machine() {
+        super::restore_program(concat!(commit!(), "/state-machine"));
+    }
 }
 
 fn continue_sites(folder: &'static str) {
@@ -43,4 +48,18 @@ fn continue_program(folder: &'static str) {
     machine.run(adoption).success();
     expected["desks"] = 3.into();
     machine.poll(stock, &expected);
+}
+
+fn restore_program(folder: &'static str) {
+    let machine = Release(folder).unpack(MINUTE);
+    std::os::unix::fs::symlink(program("examples/ledger"), machine.path("bin/ledger")).unwrap();
+    machine.run(&format!("tar -xf '{}' --no-same-owner", Release(folder).path("backup.tar.xz").display())).success();
+    // Only its log has the chairs.
+    machine.run("hivemind backup folder.backup --data-dir ledger1/data").success();
+    for (file, key) in [("cluster.backup", "--key-file recovery-key"), ("folder.backup", "--without-key")] {
+        machine.run(&format!("hivemind backup verify {file}; rm -r ledger1; mkdir ledger1")).success();
+        let node = "--name ledger1 --data-dir /run/ledger1/data --listen 127.0.0.1:6550";
+        machine.run(&format!("on ledger1 restore {file} --all-hosts-lost --yes {key} {node}")).success();
+        machine.poll("as-host ledger /run/ledger1/data < /dev/null", &r#"{"chairs":7,"lamps":80200}"#.into());
+    }
 }
