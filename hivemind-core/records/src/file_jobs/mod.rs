@@ -56,7 +56,7 @@ pub(crate) struct FileJobs {
     pub(crate) files: Arc<dyn Files>,
     /// The least room on the disks of the other voters that the leader needs for a majority, in bytes.
     pub(crate) room_of_others: i64,
-    /// That of new files.
+    /// The layout of new files.
     pub(crate) layout: Layout,
     confirmation: Option<Outcome<()>>,
     /// The voters whose disks limit the region. Only the leader knows them.

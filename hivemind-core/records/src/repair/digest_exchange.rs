@@ -53,7 +53,7 @@ impl DigestExchange {
         self.own.is_some()
     }
 
-    /// Begins a digest of the own state. That of the leader stays valid.
+    /// Begins a digest of the own state. The leader's digest stays valid.
     pub(super) fn begin(&mut self, own: &RegionState) {
         self.own = Some(Digester::new(own));
     }

@@ -42,7 +42,7 @@ pub enum Agreement {
     Different(Difference),
 }
 
-/// Where two copies differ.
+/// The parts in which two copies differ.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     /// The streams that differ, with the ranges in which their records do.

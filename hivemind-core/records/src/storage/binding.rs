@@ -22,7 +22,7 @@ const STAMP_BYTES: usize = 8;
 /// What follows each piece of a file. The later layout is the greater one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Layout {
-    /// The only one that version 0.1.2 reads.
+    /// Version 0.1.2 reads only this layout.
     #[default]
     Plain,
     Bound,

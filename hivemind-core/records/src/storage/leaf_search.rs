@@ -46,7 +46,7 @@ impl<'a> Leaves<'a> {
         leaves
     }
 
-    /// Those that can be read, in their order. Unless the file is confirmed, they are only plausible.
+    /// The readable leaves, in their order. Unless the file is confirmed, they are only plausible.
     pub(super) fn read(self) -> impl Iterator<Item = Loaded> + use<'a> {
         let file = self.file;
         let mut seen = 0;
@@ -99,7 +99,7 @@ impl<'a> Leaves<'a> {
     fn search(&mut self, has_filters: bool) {
         struct Found {
             place: Place,
-            /// Where its first large body begins, or else the leaf itself.
+            /// The offset of its first large body, or else of the leaf itself.
             start: u64,
             entries: u32,
             last_key: u32,
