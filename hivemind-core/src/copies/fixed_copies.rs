@@ -1,6 +1,6 @@
 //! Keeps the data of [fixed groups](super::fixed_groups) through a restore, a recovery, or a new id of the node.
 //!
-//! Their logs end with that of the control plane, and do not contain the name of their state machine. A node without the program finds
+//! Their logs end with the log of the control plane, and do not contain the name of their state machine. A node without the program finds
 //! the name when a region or another host has one with the same hash.
 
 use super::set_aside::{DEFAULT_SIZE, RegionLabel, SNAPSHOT_PANICS};
@@ -65,14 +65,24 @@ impl RegionCopies {
         true
     }
 
+    /// This node continues the cluster alone. A log that it cannot run stays only if no other voter can have newer commands.
+    pub(crate) fn set_shared_logs_aside(&mut self, host: &mut HostAccess<'_>) {
+        let Some(node) = host.identity.as_ref().map(|identity| identity.node) else { return };
+        let logs = self.logs_without_program(&host.view());
+        let shared: Vec<GroupId> = logs.into_iter().filter(|(_, log)| !has_sole_voter(log, node)).map(|(fixed, _)| fixed).collect();
+        for &fixed in &shared {
+            self.end_group(fixed, host);
+        }
+        self.store_copies(|copy| shared.contains(&copy.label.group));
+    }
+
     /// The operation that makes this node the [holder](super::handover) of a restored state machine, as soon as its name is known.
     pub(super) fn offer_of_fixed_copy(&self, state: &ClusterState, host: &HostView<'_>) -> Option<ControlOperation> {
         if !state.has_feature(V0_1_3) {
             return None;
         }
         self.logs_without_program(host).into_iter().find_map(|(fixed, log)| {
-            let name =
-                name_of(fixed, host).filter(|name| !state.is_deleted_region(name, fixed) && state.may_have_region(host.node, name))?;
+            let name = name_of(fixed, host).filter(|name| state.may_have_region(host.node, name))?;
             let replaces = match state.region(&name) {
                 None if state.has_room_for(fixed) => fixed,
                 // An operator has created it for the programs that will join. It must not start empty.
@@ -86,7 +96,17 @@ impl RegionCopies {
     }
 
     pub(super) fn fixed_copy_problem(&self, host: &HostView<'_>) -> Option<String> {
-        let (fixed, _) = *self.logs_without_program(host).first()?;
+        let (fixed, log) = *self.logs_without_program(host).first()?;
+        let state = host.own.cluster_state?;
+        if let Some((group, RegionInfo { name, has_started: true, .. })) = region_of_fixed_group(state, fixed)
+            && !state.continues_fixed_group(group)
+            && has_sole_voter(log, host.node)
+        {
+            return Some(format!(
+                "the state machine {name} runs without the copy of this host; `hivemind region copies` lists both. If it has started empty by \
+                 mistake after a restore, run `hivemind region delete {name}`: it then continues with this copy"
+            ));
+        }
         let what = name_of(fixed, host).map_or_else(|| "a state machine".to_owned(), |name| format!("the state machine {name}"));
         Some(format!(
             "this host has a copy of {what}, and cannot run it; start its program with this data folder. After a restore, the program can \

@@ -56,6 +56,8 @@ pub(super) struct Fetch {
     bytes: Vec<u8>,
     is_complete: bool,
     asked_at: Time,
+    /// When the fetch began, or got its last piece.
+    progress_at: Time,
     patience: Duration,
 }
 
@@ -119,7 +121,14 @@ impl RegionCopies {
     /// As the first voter, returns the copy of the holder when it has arrived.
     pub(super) fn fetch_copy(&mut self, group: GroupId, holder: NodeId, ctx: &mut Context<'_>) -> Option<Bytes> {
         let fetch = self.replicas.fetches.entry(group).or_insert_with(|| {
-            let mut fetch = Fetch { holder, bytes: Vec::new(), is_complete: false, asked_at: ctx.now.time, patience: FIRST_PATIENCE };
+            let mut fetch = Fetch {
+                holder,
+                bytes: Vec::new(),
+                is_complete: false,
+                asked_at: ctx.now.time,
+                progress_at: ctx.now.time,
+                patience: FIRST_PATIENCE,
+            };
             fetch.ask(group, ctx);
             fetch
         });
@@ -156,6 +165,7 @@ impl RegionCopies {
                 }
                 fetch.bytes.extend_from_slice(&bytes);
                 fetch.is_complete = is_last;
+                fetch.progress_at = host.ctx.now.time;
                 if is_last {
                     self.update_regions(host);
                 } else {
@@ -187,7 +197,7 @@ impl RegionCopies {
                      {name}. That host fetches the data by itself"
                 ));
             }
-            let stalled = self.replicas.fetches.get(group).filter(|fetch| fetch.patience == MAX_PATIENCE);
+            let stalled = self.replicas.fetches.get(group).filter(|fetch| host.now.since(fetch.progress_at) > MAX_PATIENCE);
             if let Some(holder) = stalled.and_then(|fetch| state.member(fetch.holder)) {
                 problems.push(format!(
                     "this host waits for the data of the state machine {name} from {}; start that host, or check the network. `hivemind region \

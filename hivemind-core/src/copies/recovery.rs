@@ -152,7 +152,7 @@ impl RegionCopies {
         self.outputs.push_back(Output::ReplaceLog { writes, replacement });
     }
 
-    /// Sets aside the copy from which a new group starts: the one that the operator has selected, or the newest one.
+    /// Sets aside the copy from which a new group starts: the choice of the operator, or the newest copy.
     pub(super) fn take_source(&mut self, group: GroupId, name: &RegionName, host: &mut HostAccess<'_>) -> Option<CopyLabel> {
         let selected = self.replicas.selected.take_if(|(region, _)| region == name).map(|(_, copy)| copy);
         let own = self.region_copies(&host.view());
@@ -216,7 +216,6 @@ fn continued_state_machine(
     copy: impl FnOnce() -> Bytes,
     host: &HostView<'_>,
 ) -> Result<RecoveredRaftLog, String> {
-    debug_assert!(host.groups.can_run(group, name.as_str()), "a node without the program only holds the copy");
     let revision = hivemind_records::RegionState::first_revision(group);
     let continued = catch_panic(|| {
         let data = host.groups.state_machine(group, name.as_str()).decode_copy(&copy()).ok()?;

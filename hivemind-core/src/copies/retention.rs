@@ -179,7 +179,8 @@ impl RegionCopies {
         let is_deleted = |label: &&CopyLabel| {
             !is_of_other_history(label, state) && label.name().is_some_and(|name| self.replicas.is_deleted(state, name, label.group))
         };
-        let labels = self.set_aside.copies.iter().map(|copy| &copy.label).filter(|label| label.group != GLOBAL);
+        // The copy of a fixed group may never have been part of the deleted region.
+        let labels = self.set_aside.copies.iter().map(|copy| &copy.label).filter(|label| label.group.is_created_region());
         let deleted: Vec<CopyLabel> = labels.filter(is_deleted).cloned().collect();
         self.delete_copies(|copy| deleted.contains(&copy.label));
     }

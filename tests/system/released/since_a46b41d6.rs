@@ -60,6 +60,6 @@ fn restore_program(folder: &'static str) {
         machine.run(&format!("hivemind backup verify {file}; rm -r ledger1; mkdir ledger1")).success();
         let node = "--name ledger1 --data-dir /run/ledger1/data --listen 127.0.0.1:6550";
         machine.run(&format!("on ledger1 restore {file} --all-hosts-lost --yes {key} {node}")).success();
-        machine.poll("as-host ledger /run/ledger1/data < /dev/null", &r#"{"chairs":7,"lamps":80200}"#.into());
+        machine.poll("as-host ledger /run/ledger1/data < /dev/null", &serde_json::json!({"chairs": 7, "lamps": 80200}));
     }
 }

@@ -163,7 +163,11 @@ impl Machine {
     /// identity is written last, so that this is repeated after a crash in between.
     pub(crate) fn continue_groups_alone(&mut self) {
         let Some(epoch) = self.control.as_deref().and_then(ControlPlane::cluster_state).map(|state| state.epoch()) else { return };
-        let Some(identity) = self.identity.as_mut().filter(|identity| identity.epoch.generation < epoch.generation) else { return };
+        if self.identity.as_ref().is_none_or(|identity| identity.epoch.generation >= epoch.generation) {
+            return;
+        }
+        self.with_copies(|copies, host| copies.set_shared_logs_aside(host));
+        let Some(identity) = &mut self.identity else { return };
         let steps = epoch.generation - identity.epoch.generation;
         identity.epoch = epoch;
         identity.recovery_notice = Some(notice_of_voter(epoch, self.now.wall));

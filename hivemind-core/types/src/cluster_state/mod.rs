@@ -262,10 +262,11 @@ impl ClusterState {
         self.position = Position { epoch, index, chain: chain_genesis(self.cluster, epoch.generation, epoch.tag) };
         self.floor = index.next();
         // A region that had no voters yet may have started after the last event. Other first voters would begin a second history under its id.
-        // One whose copy a host holds for its first voter stays, and the control plane gives it a new id.
-        let may_have_data = |region: &RegionInfo| !region.reported.is_empty() || !region.leaving.is_empty();
-        self.regions =
-            self.regions.iter().filter(|(_, region)| may_have_data(region)).map(|(group, region)| (*group, region.clone())).collect();
+        // A state machine stays if a host holds its copy. The control plane gives it a new id.
+        let stays = |(group, region): &(GroupId, RegionInfo)| {
+            !region.reported.is_empty() || (group.is_state_machine() && !region.leaving.is_empty())
+        };
+        self.regions = self.regions.clone().into_iter().filter(stays).collect();
         self.state_machines.following =
             self.state_machines.following.clone().into_iter().filter(|(name, _)| self.is_state_machine(name)).collect();
         self.last_region = GroupId::before_regions(epoch.generation);
