@@ -15,6 +15,7 @@ from .company import Company
 from .judges import violations
 from .layout import COMPANY
 from .plan import FIXED, Round, draw, format_round, parse_duration, parse_round
+from .stock.host import PROGRAM
 from .trial import Trial
 from .users import summary
 
@@ -32,6 +33,8 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if not (PROGRAMS / "hivemind-node").exists():
         parser.error(f"{PROGRAMS} has no hivemind-node; run `cargo build`, or name another folder in HIVEMIND_PROGRAMS")
+    if not PROGRAM.exists():
+        parser.error(f"{PROGRAM} is missing; run `cargo build --example stock_ledger`")
     try:
         options.logs.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -49,9 +52,11 @@ def drill(plan: list[Round], selection: str, logs: Path) -> int:
         trial = Trial(company, show=partial(print, flush=True))
         trial.run(plan)
         trial.close_bank()
+        trial.close_warehouse()
         trial.wait_for_problems_to_end()
     print(summary(trial.record.requests))
     print(branch.summary(trial.record.ledger.tasks))
+    print(trial.record.stock.summary())
     found = violations(trial.record)
     if not found:
         print("passed: the events have cost no more than they state")

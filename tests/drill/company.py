@@ -16,6 +16,8 @@ from .layout import Host, Instance, Layout, Service, Site, Source
 from .machine import Machine
 from .office import Office
 from .record import Problem
+from .stock.host import StockHost
+from .stock.warehouse import DELIVERIES, Warehouse
 from .works import through_nginx
 
 AT_SEA = Shape(round_trip=0.2, bits_per_second=2_000_000)
@@ -28,6 +30,8 @@ DISK_BYTES = 4 << 30
 class Company(Cluster):
     #: It exists after `open_bank`.
     bank: HeadOffice
+    #: A trial opens it, if the layout has hosts for it.
+    warehouse: Warehouse
 
     def __init__(self, layout: Layout) -> None:
         super().__init__()
@@ -38,6 +42,7 @@ class Company(Cluster):
         self.signing_key = self.folder / "signing-key"
         self.routers: dict[Site, Router] = {}
         self.machines: dict[Host, Machine] = {}
+        self.stock_hosts: list[StockHost] = []
         self.offices: list[Office] = []
 
     def set_up(self) -> None:
@@ -54,6 +59,8 @@ class Company(Cluster):
         self._create_credentials()
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(self.install, [machine for host, machine in self.machines.items() if not host.is_voter]))
+        if self.layout.stock_hosts:
+            self._start_stock_ledger()
         self.offices = [self._open_office(site, router) for site, router in self.routers.items()]
         until(self.is_whole, 60)
 
@@ -78,6 +85,17 @@ class Company(Cluster):
         for label, grant in grants.items():
             self.credential(label).touch(mode=0o600)
             self.credential(label).write_text(self.administer("credential", "create", label, "--grant", grant))
+
+    def _start_stock_ledger(self) -> None:
+        self.administer("region", "create", "ledger", "--state-machine")
+        self.administer("stream", "create", DELIVERIES)
+        # An outage of the ledger can outlast any number of attempts.
+        self.administer("consumer", "create", DELIVERIES, "ledger", "--max-attempts", "0")
+        for host in self.layout.stock_hosts:
+            node = StockHost(self, host.name, self.routers[host.site].add_machine())
+            node.admission_options += ["--site", host.site.name]
+            self.stock_hosts.append(node)
+            self.admit(node)
 
     def _open_office(self, site: Site, router: Router) -> Office:
         office = Office(
@@ -142,7 +160,10 @@ class Company(Cluster):
     def is_whole(self) -> bool:
         """Asserts that all hosts are members, and that all DNS servers and proxies serve all instances."""
         reachable = {member["name"] for member in self.founder.api("members")["members"] if member["state"] == "reachable"}
-        assert reachable == set(self.layout.hosts), f"not reachable: {sorted(set(self.layout.hosts) - reachable)}"
+        names = {*self.layout.hosts, *(host.name for host in self.stock_hosts)}
+        assert reachable == names, f"not reachable: {sorted(names - reachable)}"
+        copies = [copy for group in self.founder.api("voters")["groups"] if group.get("region") == "ledger" for copy in group["copies"]]
+        assert [copy["state"] for copy in copies] == ["current"] * len(self.stock_hosts), f"the stock ledger has the copies {copies}"
         assert self.is_healthy(), "a voter has no current copy"
         for office in self.offices:
             for service in office.services:

@@ -45,6 +45,12 @@ class Costs:
         self._open.append(span)
         self._record.lost_voters.extend([LostVoter(host, span, site) for host in hosts if host.is_voter])
 
+    def stock_ledger(self) -> None:
+        """No majority of its hosts is connected for the rest of the round."""
+        span = Span(self._now())
+        self._open.append(span)
+        self._record.stock.outages.append(span)
+
     def reloads_for(self, instances: list[Instance]) -> None:
         """Each of these may leave nginx once, and return."""
         self.reloads(sum(2 for instance in instances if instance.service.server_name))

@@ -10,6 +10,7 @@ from .bank import judges as bank
 from .layout import Service
 from .record import Loss, Note, Problem, Record, Request
 from .span import Span
+from .stock import judges as stock
 
 #: An outage of this many seconds must be a problem.
 LASTING = 20
@@ -71,6 +72,12 @@ JUDGES: list[Callable[[Record], Iterator[Note]]] = [
     bank.voters_have_equal_copies,
     bank.no_difference_is_reported,
     bank.each_backup_restores,
+    stock.the_stock_ledger_answers,
+    stock.acknowledged_commands_are_there_once,
+    stock.hosts_have_equal_stock,
+    stock.each_backup_restores_the_stock,
+    stock.workers_stop_in_order,
+    stock.leaders_stop_in_order,
 ]
 
 

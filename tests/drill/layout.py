@@ -1,5 +1,6 @@
 """Which hosts and services a company has. This is plain data, so plans and judges need no daemon."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 
@@ -68,8 +69,10 @@ class Instance:
 
 
 class Layout:
-    def __init__(self, hosts: list[Host], services: list[Service], has_bank: bool = False) -> None:
+    def __init__(self, hosts: list[Host], services: list[Service], has_bank: bool = False, stock_hosts: Sequence[Host] = ()) -> None:
         self.has_bank = has_bank
+        #: These run the stock ledger, and no daemon.
+        self.stock_hosts = stock_hosts
         self.hosts = {host.name: host for host in hosts}
         self.services = {service.name: service for service in services}
         self.sites = {host.site.name: host.site for host in hosts}
@@ -138,4 +141,5 @@ COMPANY = Layout(
         Service("engine", 8086, ("ship1", "ship2")),
     ],
     has_bank=True,
+    stock_hosts=[Host("stock1", OSLO), Host("stock2", OSLO), Host("stock3", BERGEN)],
 )

@@ -6,6 +6,7 @@ from enum import Enum, auto
 from .bank.ledger import Ledger
 from .layout import Host, Instance, Layout, Service, Site
 from .span import Span
+from .stock.books import Books
 
 
 @dataclass(frozen=True)
@@ -105,6 +106,7 @@ class Record:
     costs: list[Cost] = field(default_factory=list)
     lost_voters: list[LostVoter] = field(default_factory=list)
     ledger: Ledger = field(default_factory=Ledger)
+    stock: Books = field(default_factory=Books)
     reloads: list[Reloads] = field(default_factory=list)
     problem_lists: list[ProblemList] = field(default_factory=list)
     #: One for each site, after the last round.

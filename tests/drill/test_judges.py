@@ -11,6 +11,8 @@ from .costs import CACHED, NOTICED, Costs
 from .layout import BERGEN, COMPANY, OSLO, Instance
 from .record import Note, Outcome, Problem, ProblemList, Record, Reloads, Request
 from .span import Span
+from .stock import judges as stock
+from .stock.books import Failure, Inventory, Movement, Restart
 
 DENIED = Outcome("no address (NXDOMAIN)")
 FULL_DISK = Problem("dns1", "disk_full", "the disk is almost full")
@@ -21,6 +23,8 @@ RECEIPT = Entry(KEYS, f"{RECEIPTS}first", f"{ACCOUNTS[0]} {ACCOUNTS[1]} 5")
 #: The data of the bank in each story, by revisions.
 DATA = {1: ORDER, 2: RECEIPT, 3: Entry(KEYS, ACCOUNTS[0], "-5"), 4: Entry(KEYS, ACCOUNTS[1], "5")}
 FAILED_TRANSFER = Task(Span(101, 121), "transfers", OSLO, "no quorum")
+#: The stock in each story. Version 1 has taken the chair.
+STOCK = {"lamp": 1, "chair": -1}
 
 
 def instances_on(host: str) -> list[Instance]:
@@ -43,6 +47,16 @@ class Story:
         self.ledger.holds = [Hold(Span(20, 21), token=7)]
         self.ledger.deliveries = [Delivery(ORDER.subject, Span(20, 21))]
         self.ledger.final_copies = [Copy(voter.name, 200, dict(DATA)) for voter in COMPANY.voters]
+        self.books = self.record.stock
+        self.books.movements = [Movement(item, {count}, Span(10, 11)) for item, count in (STOCK | {"refused": None}).items()]
+        self.books.movements.append(Movement("unanswered", {None, 1}, Span(10)))
+        self.books.restarts = [Restart(20, ["lamp"])]
+        self.books.attempts = {"lamp": [1]}
+        self.books.terms = {7: Span(0, 20), 9: Span(20.1)}
+        self.end_with_stock(STOCK)
+
+    def end_with_stock(self, counts: dict[str, int]) -> None:
+        self.books.final_inventories = [Inventory(host.name, 200, dict(counts)) for host in COMPANY.stock_hosts]
 
     def renumber_order(self) -> None:
         entries = self.ledger.final_copies[0].entries
@@ -81,6 +95,12 @@ FAULTS: dict[object, Callable[[Story], None]] = {
     bank.voters_have_equal_copies: Story.renumber_order,
     bank.no_difference_is_reported: lambda story: story.record.problem_lists.append(ProblemList(Span(50, 51), OSLO, [DIFFERENCE])),
     bank.each_backup_restores: lambda story: story.ledger.backups.append(Copy("restored", 0, {}, "status 1")),
+    stock.the_stock_ledger_answers: lambda story: story.books.failures.append(Failure(Span(101, 121), "no answer")),
+    stock.acknowledged_commands_are_there_once: lambda story: story.end_with_stock({}),
+    stock.hosts_have_equal_stock: lambda story: story.books.final_inventories[0].counts.update(unanswered=1),
+    stock.each_backup_restores_the_stock: lambda story: story.books.backups.append(Inventory("restored", 0, {}, "status 1")),
+    stock.workers_stop_in_order: lambda story: story.books.attempts["lamp"].append(2),
+    stock.leaders_stop_in_order: lambda story: story.books.terms.update({9: Span(30)}),
 }
 
 
@@ -206,3 +226,27 @@ def test_an_order_may_come_again_unless_it_was_done_in_time() -> None:
     assert story.violated() == [bank.the_consumer_gets_each_order]
     story.ledger.deliveries[0].span.end += ACK_TIMEOUT
     assert not story.violated()
+
+
+WRONG_STOCK = {
+    "an old command under the new rule": {"lamp": 1},
+    "a new command under the old rule": STOCK | {"refused": -1},
+    "a repeated command": STOCK | {"lamp": 2},
+    "a repeated command without an answer": STOCK | {"unanswered": 2},
+    "an invented command": STOCK | {"table": 1},
+}
+
+
+@pytest.mark.parametrize("fault", WRONG_STOCK)
+def test_wrong_stock_is_found_although_all_hosts_agree(fault: str) -> None:
+    story = Story()
+    story.end_with_stock(WRONG_STOCK[fault])
+    story.books.backups = [Inventory("restored", 100, WRONG_STOCK[fault])]
+    assert story.violated() == [stock.acknowledged_commands_are_there_once, stock.each_backup_restores_the_stock]
+
+
+@pytest.mark.parametrize("terms", [{7: Span(0, 20), 9: Span(19.9)}, {7: Span(0, 20)}, {7: Span(0), 9: Span(20)}])
+def test_a_leader_must_finish_its_work_before_another_one_follows(terms: dict[int, Span]) -> None:
+    story = Story()
+    story.books.terms = terms
+    assert story.violated() == [stock.leaders_stop_in_order]

@@ -17,11 +17,13 @@ from .layout import Site
 from .plan import Round
 from .record import Note, ProblemList, Record, Reloads
 from .span import Span
+from .stock.warehouse import Warehouse
 from .users import Users
 
 # All in seconds.
 BETWEEN_REQUESTS = 0.7
 BETWEEN_TASKS = 2
+BETWEEN_DELIVERIES = 5
 BETWEEN_PROBLEM_LISTS = 3
 #: The next event of a round meets a cluster that is still reacting to the previous one.
 BETWEEN_EVENTS = 2
@@ -44,6 +46,8 @@ class Trial:
                 self._users.repeat(office, partial(self._watch_problems, office.site), BETWEEN_PROBLEM_LISTS)
             if self._company.layout.has_bank:
                 self._open_bank()
+            if self._company.stock_hosts:
+                self._open_warehouse()
             try:
                 for events in plan:
                     self._play(events)
@@ -59,6 +63,14 @@ class Trial:
         except TimeoutError as error:
             self.record.errors.append(Note(self._now(), f"hivemind does not find the copies equal: {error}"))
 
+    def close_warehouse(self) -> None:
+        """The same for the hosts of the stock ledger."""
+        self._company.warehouse.close()
+        try:
+            until(lambda: self._company.founder.hivemind("region", "verify", "ledger", "--json"))
+        except TimeoutError as error:
+            self.record.errors.append(Note(self._now(), f"hivemind does not find the results of the stock ledger equal: {error}"))
+
     def wait_for_problems_to_end(self) -> None:
         def have_ended() -> bool:
             self.record.final_problem_lists = [self._list_problems(office.site) for office in self._company.offices]
@@ -73,6 +85,12 @@ class Trial:
         for office in self._company.offices:
             for work in self._company.bank.works_in(office.site):
                 self._users.repeat(office, work, BETWEEN_TASKS)
+
+    def _open_warehouse(self) -> None:
+        company = self._company
+        company.warehouse = Warehouse(company, company.stock_hosts, self.record.stock, self._now)
+        self._users.repeat(company.offices[0], company.warehouse.work, BETWEEN_TASKS)
+        self._users.repeat(company.offices[0], company.warehouse.deliver, BETWEEN_DELIVERIES)
 
     def _play(self, events: Round) -> None:
         costs = Costs(self.record, self._now)

@@ -6,6 +6,7 @@ from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart
 from .event import Event
 from .network import LinkCut, UdpDropped
 from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
+from .stock import StockKilled, StockRestarted, StockUpgraded
 from .voters import BlockDamaged, ClockJumps, DiskFills, LogEndLost
 
 EVENTS: list[type[Event]] = [
@@ -31,4 +32,7 @@ EVENTS: list[type[Event]] = [
     LogEndLost,
     DiskFills,
     ClockJumps,
+    StockKilled,
+    StockRestarted,
+    StockUpgraded,
 ]

@@ -6,18 +6,21 @@ from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
-from harness import CommandError, Namespace, Node
+from harness import CommandError, Namespace, Node, until
 
 from ..bank.ledger import Copy
 from ..company import Company
 from ..costs import Costs
 from ..layout import Layout
+from ..stock.books import Inventory
+from ..stock.host import StockHost
 from .event import HostEvent, Part
 
 
 class Backup(HostEvent):
     kind = "backup"
     durations = (5,)
+    has_stock = True
 
     @classmethod
     def subjects(cls, layout: Layout) -> list[str]:
@@ -27,35 +30,53 @@ class Backup(HostEvent):
         return []
 
     def needs(self) -> Iterable[Part]:
-        return [*self.layout.voters, *(voter.site for voter in self.layout.voters)]
+        return [*self.layout.voters, *self.layout.stock_hosts, *(voter.site for voter in self.layout.voters)]
 
     def happen(self, company: Company, costs: Costs) -> None:
-        spare = Node(company, f"restored-{uuid.uuid4().hex[:8]}", Namespace("127.0.0.1"))
+        network = Namespace("127.0.0.1")
+        spare = Node(company, f"restored-{uuid.uuid4().hex[:8]}", network)
         file = spare.folder / "cluster.backup"
         start = company.bank.now()
         self.save(company.machines[self.host], file)
         try:
-            copy = replace(self._restore(company, spare, file), time=start)
+            self._restore(spare, file)
         except CommandError as error:
-            copy = Copy(spare.name, start, {}, str(error))
-        company.bank.ledger.backups.append(copy)
+            company.bank.ledger.backups.append(Copy(spare.name, start, {}, str(error)))
+        else:
+            company.bank.ledger.backups.append(replace(company.bank.copy_on(spare), time=start))
+            if self.has_stock:
+                company.warehouse.books.backups.append(replace(self._read_stock(company, spare, network), time=start))
+            spare.kill()
         shutil.rmtree(spare.folder)
 
     def save(self, voter: Node, file: Path) -> None:
         voter.hivemind("backup", file)
 
-    def _restore(self, company: Company, spare: Node, file: Path) -> Copy:
+    def _restore(self, spare: Node, file: Path) -> None:
         spare.hivemind("backup", "verify", file)
         options = ["--name", spare.name, "--data-dir", spare.data, "--address", spare.address]
+        if self.has_stock:
+            options += ["--reset-region", "ledger"]
         spare.hivemind("restore", file, "--without-key", "--new-ca", "--yes", *options)
         spare.start()
-        copy = company.bank.copy_on(spare)
-        spare.kill()
-        return copy
+
+    def _read_stock(self, company: Company, spare: Node, network: Namespace) -> Inventory:
+        """A new host gets the state from the restored daemon. It has the newest program, also for an older backup."""
+        host = StockHost(company, f"{spare.name}-stock", network)
+        host.version = 2
+        host.listen = [f"{host.address}:{spare.ports.peer + 1}"]
+        host.create(until(lambda: spare.hivemind("token", "create", *host.token_options())))
+        host.start()
+        inventory = company.warehouse.inventory_on(host)
+        host.kill()
+        shutil.rmtree(host.folder)
+        return inventory
 
 
 class OfflineBackup(Backup):
     kind = "offline-backup"
+    # The data folder of a voter has no copy of the stock ledger.
+    has_stock = False
 
     def disturbs(self) -> Iterable[Part]:
         return [self.host]

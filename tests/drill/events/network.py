@@ -22,7 +22,9 @@ class UdpDropped(Event):
     def happen(self, company: Company, costs: Costs) -> None:
         costs.silence_of(self.layout.instances)
         costs.votes_of(self.layout.voters)
-        with without_udp([machine.network for machine in company.machines.values()], Ports().peer):
+        costs.stock_ledger()
+        networks = [machine.network for machine in company.machines.values()] + [host.network for host in company.stock_hosts]
+        with without_udp(networks, Ports().peer):
             self.last()
 
 

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterable
 
-from harness import CommandError, until
+from harness import CommandError, Node, until
 
 from ..application import BROKEN, GOOD, Application, deploy_command
 from ..company import DEPLOYER, Company
 from ..costs import Costs
 from ..layout import Layout, Service, Source
-from ..machine import Machine, route
+from ..machine import route
 from ..works import PAGE
 from .applications import dead
 from .event import Event, HostEvent, Part
@@ -130,11 +130,11 @@ class Rotation(Event):
         return self.layout.sites.values()
 
     def happen(self, company: Company, costs: Costs) -> None:
-        def has_renewed(machine: Machine) -> bool:
+        def has_renewed(machine: Node) -> bool:
             authority = machine.api("ca")
             return "former" in authority and authority["issued_own_certificate"]
 
         company.administer("ca", "rotate")
-        until(lambda: all(map(has_renewed, company.machines.values())))
+        until(lambda: all(map(has_renewed, [*company.machines.values(), *company.stock_hosts])))
         company.administer("ca", "retire", "--now")
         company.credential(DEPLOYER).write_text(company.administer("credential", "rotate", DEPLOYER, "--overlap", "0s"))
