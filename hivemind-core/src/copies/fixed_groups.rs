@@ -55,6 +55,9 @@ impl RegionCopies {
             }
             return true;
         }
+        if self.lacks_room_to_move(fixed, &host.view()) {
+            return false;
+        }
         let Some(identity) = &mut host.identity else { return false };
         // Also without a log: the promises of the node move in any case, so a lost log stays lost.
         identity.raft_groups.insert(group);
@@ -76,6 +79,25 @@ impl RegionCopies {
         false
     }
 
+    fn lacks_room_to_move(&self, fixed: GroupId, host: &HostView<'_>) -> bool {
+        let Some(log) = self.recovered_logs.get(&fixed) else { return false };
+        let entry_bytes: usize = log.entries.iter().map(|entry| entry.bytes.len()).sum();
+        !host.groups.has_room_for_log(entry_bytes + log.snapshot.as_ref().map_or(0, |snapshot| snapshot.bytes.len()))
+    }
+
+    /// Tries again to move the logs that had to wait, for their replicas or for room.
+    pub(crate) fn continue_moves(&mut self, host: &mut HostAccess<'_>) {
+        if host.view().fixed_groups().any(|fixed| host.groups.current(fixed) != fixed) {
+            self.update_regions(host);
+        }
+    }
+
+    pub(super) fn move_problem(&self, host: &HostView<'_>) -> Option<String> {
+        let name =
+            host.groups.programs().into_iter().find(|name| self.lacks_room_to_move(GroupId::of_state_machine(name.as_str()), host))?;
+        Some(format!("the state machine {name} waits on this host, because the disk has no room to write its log again; free some space"))
+    }
+
     /// The log of a fixed group is durable under the id of its region.
     pub(super) fn on_log_moved(&mut self, fixed: GroupId) {
         // A new id or generation of the node may have dropped the old log meanwhile.
@@ -93,6 +115,10 @@ fn is_listed(fixed: GroupId, host: &HostView<'_>) -> bool {
 pub(super) fn adoption(name: RegionName, state: &ClusterState, host: &HostView<'_>) -> Option<ControlOperation> {
     let fixed = GroupId::of_state_machine(name.as_str());
     if !state.has_feature(feature::V0_1_3) || state.region(&name).is_some() || !state.has_room_for(fixed) {
+        return None;
+    }
+    // The other voters probably lack the room too, and the group works as it is.
+    if !host.groups.has_room_to_move(fixed) {
         return None;
     }
     let groups = host.groups.overview();

@@ -241,7 +241,12 @@ impl RegionCopies {
                  move the file elsewhere and restart the daemon"
             )
         });
-        set_aside.chain(unreadable).chain(self.handover_problems(host)).chain(self.fixed_copy_problem(host)).collect()
+        set_aside
+            .chain(unreadable)
+            .chain(self.handover_problems(host))
+            .chain(self.fixed_copy_problem(host))
+            .chain(self.move_problem(host))
+            .collect()
     }
 }
 

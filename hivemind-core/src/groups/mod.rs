@@ -308,7 +308,7 @@ impl Groups {
     ) -> Result<(), &'static str> {
         let Some(group) = self.groups.get_mut(&id) else {
             // Silence would leave the outcome of a command open, so a group without a replica refuses it.
-            if id.is_state_machine() && !id.is_created_region() && message.is_open_to_members() {
+            if id.is_fixed_group() && message.is_open_to_members() {
                 let mut absent = self.environment.new_group(self.state_machine(id, ""));
                 absent.handle_message(from, message, ctx)?;
                 absent.process(ctx);

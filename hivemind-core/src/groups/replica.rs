@@ -141,6 +141,8 @@ pub(super) struct ReplicaStatus {
     pub(super) is_voter_or_learner: bool,
     pub(super) leader: Option<NodeId>,
     pub(super) term: u64,
+    /// See [`RaftGroup::state_bytes`].
+    pub(super) state_bytes: usize,
     /// `None` on the leader.
     pub(super) leader_heard_at: Option<Time>,
     /// The last tick of a replica that runs a program. While it ticks, a late answer is no sign of a fault.

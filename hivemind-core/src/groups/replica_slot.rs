@@ -620,6 +620,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             is_voter_or_learner: group.is_voter_or_learner(),
             leader: group.leader(),
             term: group.term(),
+            state_bytes: group.state_bytes(),
             leader_heard_at: group.leader_heard_at(),
             program_ticked_at: self.program.ticked_at,
             position: state.map(StateMachine::position),

@@ -99,9 +99,15 @@ impl Groups {
         }
     }
 
-    /// Whether a fixed group is left, although its state machine is a region.
-    pub(crate) fn has_replaced_fixed_group(&self) -> bool {
-        self.programs.iter().any(|(fixed, program)| program.current != *fixed && self.groups.contains_key(fixed))
+    /// Whether the disk has room for another log of this size. A write without room would stop all groups of this node.
+    pub(crate) fn has_room_for_log(&self, bytes: usize) -> bool {
+        let disk = self.environment.files.as_ref().filter(|files| files.room() != i64::MIN);
+        !self.environment.is_disk_full && disk.is_none_or(|disk| disk.room_with_reserve() > bytes as u64)
+    }
+
+    /// The same for the log of a running group.
+    pub(crate) fn has_room_to_move(&self, id: GroupId) -> bool {
+        self.groups.get(&id).is_some_and(|group| self.has_room_for_log(group.replica.status.state_bytes))
     }
 
     /// Removes a fixed group, and returns its log if it was running. The group stays if its log cannot be had now.

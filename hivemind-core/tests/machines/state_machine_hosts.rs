@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{Input, MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
+use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::{self, FeatureName};
@@ -215,6 +216,21 @@ fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
             assert_eq!(net.disk(name).take_log(KeySet::group()).and_then(|log| log.snapshot), None, "{name} after {syncs}");
         }
     }
+}
+
+#[test]
+fn a_voter_with_a_full_disk_moves_its_log_when_it_has_room() {
+    let mut net = upgraded_programs();
+    let leader = net.machine("p1").groups().find_map(|status| status.leader).unwrap();
+    let full = PROGRAMS.into_iter().find(|name| net.node(name) != leader).unwrap();
+    net.handle(full, MachineInput::DriverFindings { findings: vec![Finding { kind: ProblemKind::DiskFull, message: "full".into() }] });
+    commit(&mut net, "p1", enable());
+    net.run(seconds(15));
+    assert!(has_problem(&net, full, "no room"));
+
+    net.handle(full, MachineInput::DriverFindings { findings: Vec::new() });
+    assert!(put(&mut net, full, "b"));
+    assert_eq!(net.machine(full).group_data::<KeySet>(KeySet::group()).unwrap().revision, 2);
 }
 
 #[test]

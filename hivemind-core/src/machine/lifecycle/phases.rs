@@ -439,9 +439,7 @@ impl Machine {
             {
                 self.propose(command, ProposalOrigin::Node);
             }
-            if self.groups.has_replaced_fixed_group() {
-                self.with_copies(RegionCopies::update_regions);
-            }
+            self.with_copies(RegionCopies::continue_moves);
             self.with_copies(RegionCopies::review_copies);
             let is_pending = self.has_own_proposal();
             for command in self.admission.repeat_return(is_pending, &own_membership!(self), &context!(self)) {
