@@ -76,7 +76,7 @@ impl<const V: u32> StateMachine for Ledger<V> {
         Output::Count(stock.count)
     }
 
-    /// The version of the log decides about the new rule, and not that of this program. So all voters decide alike.
+    /// The version of the log decides about the new rule, whatever this program supports. So all voters decide alike.
     fn apply_with(&mut self, command: Command, context: CommandContext) -> Output {
         if let Command::Take { item, count } = &command {
             let stock = self.items.get(item).map_or(0, |item| item.count);

@@ -29,7 +29,7 @@ pub(crate) async fn send(line: &str) -> io::Result<String> {
     match answer.split_once('\n') {
         Some(("ok", text)) => Ok(text.to_owned()),
         Some((_, error)) => Err(io::Error::other(error.to_owned())),
-        None => Err(io::Error::other("there is no answer, so a command may have been applied or not")),
+        None => Err(io::Error::other("the ledger did not answer, so a command may have been applied or not")),
     }
 }
 

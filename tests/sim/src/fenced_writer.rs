@@ -23,7 +23,7 @@ pub struct FencedWriter {
     connection: Connection,
     /// The flaw that the checker must find.
     omits_fence: bool,
-    /// That of the last request.
+    /// The token of the last request.
     token: Revision,
     /// The number of writes that the region has accepted.
     pub accepted: u64,

@@ -70,7 +70,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns those that are on their way.
+    /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns the records on their way.
     pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
         loop {
             let records = until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
