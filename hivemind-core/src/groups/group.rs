@@ -430,6 +430,22 @@ mod tests {
     }
 
     #[test]
+    fn a_query_that_waits_for_a_replica_goes_to_another_voter_when_that_stalls() {
+        let mut group = Group::new(Region::group(GroupId(1), "global"));
+        let mut test = TestContext::new(1);
+        group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
+        group.set_members(&OrdMap::unit(id(1), VotingStatus::Voter).update(id(2), VotingStatus::Voter));
+        let query = Query { request: Vec::new().into(), is_linearizable: true };
+        group.serve(|requests, place| requests.query(RequestId(1), query, place, &mut test.ctx()));
+        for is_stalled in [false, true] {
+            group.replica.status.is_stalled = is_stalled;
+            group.serve(|requests, place| requests.send_due(place, &mut test.ctx()));
+            let has_asked = test.sent().iter().any(|sent| matches!(sent.message, Message::Group { message: GroupMessage::Query { .. }, .. }));
+            assert_eq!(has_asked, is_stalled);
+        }
+    }
+
+    #[test]
     fn a_voter_without_a_leader_and_without_others_to_ask_gives_a_query_up() {
         let (mut group, mut test) = (Group::new(Region::group(GroupId(1), "global")), TestContext::new(1));
         group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());

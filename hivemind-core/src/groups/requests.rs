@@ -93,7 +93,8 @@ pub(super) struct Requests {
     unconfirmed: Vec<(Asker, GroupRequest)>,
     /// Those whose confirmation has started.
     confirming: Vec<(Asker, GroupRequest)>,
-    confirming_since: Time,
+    /// When that has started. It stays until the confirmation ends, even without queries, because it cannot serve later ones.
+    confirming_since: Option<Time>,
     /// No other voter has answered the last query of this node, or has sent anything since.
     pub(super) is_alone: bool,
     is_probing: bool,
@@ -319,11 +320,12 @@ impl Requests {
             Confirmation::Probe => self.is_probing = false,
             // A confirmation needs the commands before it, and these may wait for a slow query: here, or on the leader.
             Confirmation::Queries
-                if !is_confirmed && place.runs_program(ctx) && ctx.now.time.since(self.confirming_since) < MAX_JOB_TIME =>
+                if !is_confirmed && place.runs_program(ctx) && self.confirming_since.is_some_and(|since| ctx.now.time.since(since) < MAX_JOB_TIME) =>
             {
                 self.confirmations.read(Confirmation::Queries, ctx);
             }
             Confirmation::Queries => {
+                self.confirming_since = None;
                 let is_only_behind = place.can_decide(ctx) && place.replica.status.leader.is_some_and(|leader| leader != ctx.node);
                 for (asker, query) in std::mem::take(&mut self.confirming) {
                     match asker {
@@ -349,6 +351,9 @@ impl Requests {
 
     /// Sends what is due, to other nodes and to the replica.
     pub(super) fn send_due(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        if place.replica.status.is_stalled {
+            self.pass_queries_on(place, ctx);
+        }
         let mut voters = place.voters(&mut self.choice, ctx);
         self.writes.poll(&mut voters, ctx);
         self.reads.poll(&mut voters, ctx);
@@ -360,6 +365,18 @@ impl Requests {
         self.readers.flush(place.group, ctx);
         self.watches.send_reminders(place.group, ctx);
         self.send_confirmations(place, ctx);
+    }
+
+    /// Leaves the linearizable queries to other voters, because this replica will not reach their position soon.
+    fn pass_queries_on(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        let mut waiting = std::mem::take(&mut self.confirming);
+        waiting.append(&mut self.unconfirmed);
+        for (asker, query) in waiting {
+            match asker {
+                Asker::Driver(request) => self.ask_others(request, query, ctx),
+                Asker::Node(_) => self.answer(asker, None, place, ctx),
+            }
+        }
     }
 
     fn route_outputs(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
@@ -386,9 +403,9 @@ impl Requests {
     }
 
     fn send_confirmations(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if self.confirming.is_empty() && !self.unconfirmed.is_empty() {
+        if self.confirming_since.is_none() && !self.unconfirmed.is_empty() {
             self.confirming = std::mem::take(&mut self.unconfirmed);
-            self.confirming_since = ctx.now.time;
+            self.confirming_since = Some(ctx.now.time);
             self.confirmations.read(Confirmation::Queries, ctx);
         }
         let own = ctx.node;
