@@ -16,7 +16,6 @@ use super::set_aside::RegionLabel;
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::ids::GroupId;
-use crate::injected_bug::InjectedBug;
 use crate::storage::{RaftWrite, Write};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
@@ -61,15 +60,11 @@ impl RegionCopies {
         let Some(identity) = &mut host.identity else { return false };
         // Also without a log: the promises of the node move in any case, so a lost log stays lost.
         identity.raft_groups.insert(group);
-        let Some(mut log) = self.recovered_logs.get(&fixed).cloned() else {
+        let Some(log) = self.recovered_logs.get(&fixed).cloned() else {
             self.set_aside.labels.remove(&fixed);
             self.remove_from_identity(fixed, host);
             return true;
         };
-        if host.ctx.settings.has_bug(InjectedBug::AdoptionDropsEntries) {
-            log.entries.clear();
-            log.hard_state = None;
-        }
         // An earlier attempt may have left a log.
         let mut writes = vec![Write::Raft { group, write: RaftWrite::Clear { hard_state: None } }];
         writes.extend(log.writes(group));

@@ -167,7 +167,11 @@ impl RegionCopies {
         let was_voter = host.view().has_taken_part(group);
         // A node that is late gets its data from the leader, like a learner.
         let founders = (!region.has_started && region.reported.contains(&node)).then(|| region.reported.clone());
-        if region.recovered_from.is_some() && founders.is_some() && !was_voter {
+        if region.recovered_from.is_some()
+            && founders.is_some()
+            && !was_voter
+            && !host.ctx.settings.has_bug(InjectedBug::RecoveryStartsEmpty)
+        {
             return self.continue_region(group, region, host);
         }
         let part = RegionPart { founders, log: self.recovered_logs.remove(&group) };

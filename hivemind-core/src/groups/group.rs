@@ -440,7 +440,8 @@ mod tests {
         for is_stalled in [false, true] {
             group.replica.status.is_stalled = is_stalled;
             group.serve(|requests, place| requests.send_due(place, &mut test.ctx()));
-            let has_asked = test.sent().iter().any(|sent| matches!(sent.message, Message::Group { message: GroupMessage::Query { .. }, .. }));
+            let has_asked =
+                test.sent().iter().any(|sent| matches!(sent.message, Message::Group { message: GroupMessage::Query { .. }, .. }));
             assert_eq!(has_asked, is_stalled);
         }
     }

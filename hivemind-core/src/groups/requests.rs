@@ -320,7 +320,9 @@ impl Requests {
             Confirmation::Probe => self.is_probing = false,
             // A confirmation needs the commands before it, and these may wait for a slow query: here, or on the leader.
             Confirmation::Queries
-                if !is_confirmed && place.runs_program(ctx) && self.confirming_since.is_some_and(|since| ctx.now.time.since(since) < MAX_JOB_TIME) =>
+                if !is_confirmed
+                    && place.runs_program(ctx)
+                    && self.confirming_since.is_some_and(|since| ctx.now.time.since(since) < MAX_JOB_TIME) =>
             {
                 self.confirmations.read(Confirmation::Queries, ctx);
             }

@@ -101,8 +101,8 @@ pub enum InjectedBug {
     LostEntriesIgnored,
     /// L7: a leader that is short of room stays leader, and the fullest disk limits a region.
     ShortVoterStopsWrites,
-    /// S19: the voters of a state machine move only its snapshot to the id of its entry.
-    AdoptionDropsEntries,
+    /// S19: a recovered group starts with its initial data, and not with the chosen copy.
+    RecoveryStartsEmpty,
     /// S20: a node runs the log of a state machine that it has not installed.
     DaemonRunsStateMachine,
     /// S18: the leader ignores the effects that its followers report.

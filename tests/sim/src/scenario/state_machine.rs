@@ -109,6 +109,7 @@ impl ScenarioRun<'_> {
         let lost = self.region_voter_slots()[0];
         let program = self.world.node(lost).program;
         if self.rng.below(2) == 0 {
+            self.stop_in_order(lost)?;
             self.restart_with(lost, None)?;
         } else {
             self.world.kill(lost);
@@ -134,8 +135,11 @@ impl ScenarioRun<'_> {
         self.run_for(REPLY_TIME)?;
         let logs = self.world.node(voters[0]).disk.logs_with_files(|group| group.is_state_machine());
         self.journal_client().checker.majority_lost(|command| logs.iter().any(|log| has_record(log, command.as_bytes())));
-        if self.rng.below(2) == 0 {
-            self.restart_with(voters[0], self.world.node(voters[0]).program)?;
+        match self.rng.below(3) {
+            0 => self.restart_with(voters[0], self.world.node(voters[0]).program)?,
+            // A daemon must hand its copy to the spare host.
+            1 => self.restart_with(voters[0], None)?,
+            _ => {}
         }
         self.recover_region_if_lost()?;
         self.start_stopped_nodes()?;

@@ -365,8 +365,8 @@ fn a_difference_that_is_not_reported_or_not_mended_is_found() {
 }
 
 #[test]
-fn a_state_machine_that_loses_commands_in_its_adoption_is_found() {
-    assert_found_in(Scenario::StateMachine, InjectedBug::AdoptionDropsEntries, &[Invariant::S19]);
+fn a_state_machine_that_loses_commands_in_its_recovery_is_found() {
+    assert_found_in(Scenario::StateMachine, InjectedBug::RecoveryStartsEmpty, &[Invariant::S19]);
 }
 
 #[test]

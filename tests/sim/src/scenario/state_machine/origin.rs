@@ -65,6 +65,7 @@ impl ScenarioRun<'_> {
         }
         self.add_program_hosts()?;
         for slot in self.slots(|node| node.kind == NodeKind::Voter) {
+            self.stop_in_order(slot)?;
             self.restart_with(slot, None)?;
             self.wait_for_replacement(slot)?;
         }

@@ -30,7 +30,7 @@ impl ScenarioRun<'_> {
     }
 
     /// S21: afterwards, the snapshot on its disk has all that the node has applied.
-    fn stop_in_order(&mut self, slot: Slot) -> Result<(), Violation> {
+    pub(super) fn stop_in_order(&mut self, slot: Slot) -> Result<(), Violation> {
         self.world.prepare_stop(slot)?;
         self.require("an orderly stop does not end", |world| world.is_ready_to_stop(slot))?;
         let last_line = self.world.journal_at(slot).and_then(<[String]>::last).cloned();
