@@ -53,7 +53,7 @@ pub(super) struct GroupSummary {
 
 pub(super) type Summaries = BTreeMap<GroupId, GroupSummary>;
 
-/// For how long a receipt on disk is known to be the last one that was written.
+/// For how long a receipt on disk is known to be the newest one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 enum Exactness {
     #[default]
