@@ -1,9 +1,10 @@
 """Since version 3.13, Python checks certificates strictly by default."""
 
+import asyncio
 from pathlib import Path
 
 import pytest
-from hivemind_client import Client, Unreachable
+from hivemind_client import AsyncClient, Client, Unreachable
 
 from harness import Cluster, Node, Router
 
@@ -20,7 +21,11 @@ def test_a_client_on_another_machine_accepts_the_default_certificate_only_with_i
 
         with router.add_machine().entered():
             with Client(f"https://{address}", credential=credential, ca_file=tmp_path / "ca.pem") as client:
+                client.put("colour", "green")
                 client.put("colour", "blue")
+            assert asyncio.run(AsyncClient(f"https://{address}", credential=credential, ca_file=tmp_path / "ca.pem").get("colour"))
+            with pytest.raises(Unreachable, match="CERTIFICATE_VERIFY"):
+                asyncio.run(AsyncClient(f"https://{address}", credential=credential).get("colour"))
             with Client(f"https://{address}", credential=credential) as client, pytest.raises(Unreachable, match="CERTIFICATE_VERIFY"):
                 client.put("colour", "red")
         assert node.request("GET", "/api/v1/kv/colour") == "blue"

@@ -1,10 +1,12 @@
 """The blocking client stops in order, whatever asks it to."""
 
+import contextlib
 import signal
 import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from types import FrameType
 
 import pytest
 from hivemind_client import Client, Closed, Conflict, Error, LockLost, Record
@@ -104,11 +106,41 @@ def test_interrupted_work_loses_no_attempt(scene: Scene, client: Client, interru
 @pytest.mark.parametrize(("number", "next_text"), list(enumerate(["first"] * 4 + ["second"] * 2)))
 def test_an_exit_during_any_request_leaves_nothing_taken(scene: Scene, client: Client, number: int, next_text: str, arrives: bool) -> None:
     """The requests: register, lock, find the consumer, take a record, settle it, release."""
+
+    def interrupt() -> None:
+        terminate()
+        # If a signal arrives just before a read begins, Python handles it only after that read.
+        scene.relay.ended.set()
+
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    scene.interrupt_request(number, terminate, arrives=arrives)
+    scene.interrupt_request(number, interrupt, arrives=arrives)
     with pytest.raises(SystemExit), client.register(scene.name, "one", ENDPOINT), client.lock(scene.name, ttl=LONG):
         client.consume(scene.name, "work", lambda _: client.close())
     scene.assert_released(next_text)
+
+
+# The finalizer of a response complains if its constructor was interrupted.
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+def test_a_client_works_after_an_interruption_in_any_function_of_its_transport(endpoints: list[str]) -> None:
+    """An interruption must leave no lock taken, and no answer for the next request."""
+    tried: set[object] = set()
+
+    def interrupt_at_new_place(frame: FrameType, event: str, _: object) -> None:
+        is_transport = frame.f_globals["__name__"].startswith(("http.client", "httpcore", "hivemind_client._blocking_pool"))
+        if event == "call" and is_transport and frame.f_code not in tried:
+            tried.add(frame.f_code)
+            raise KeyboardInterrupt
+
+    with Client(endpoints) as client:
+        client.put("uninterrupted", "1")
+        is_complete = False
+        while not is_complete:
+            with contextlib.suppress(KeyboardInterrupt):
+                sys.setprofile(interrupt_at_new_place)
+                is_complete = client.get("missing") is None
+            sys.setprofile(None)
+            assert client.get("uninterrupted")
+    assert len(tried) > 10
 
 
 def test_only_a_failed_condition_of_a_transaction_is_a_conflict(scene: Scene, client: Client) -> None:

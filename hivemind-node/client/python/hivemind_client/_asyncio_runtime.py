@@ -6,14 +6,13 @@ A program can cancel all tasks, as `asyncio.run` does at its end. That includes 
 import asyncio
 import contextlib
 import math
-import ssl
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 import httpx
 
-from ._runtime import POOL_LIMITS, Action, Flag, waking
-from ._sockets import Sockets
+from ._fork import keep_from_children
+from ._runtime import CONNECT_TIMEOUT, IDLE_CONNECTIONS, IDLE_SECONDS, Action, Address, Flag, waking
 
 T = TypeVar("T")
 
@@ -45,31 +44,30 @@ def _waker(event: asyncio.Event) -> Callable[[], None]:
 
 
 class AsyncioPool:
-    def __init__(self, tls: ssl.SSLContext, socket_path: str | None, abort: Flag) -> None:
-        self._tls = tls
-        self._socket_path = socket_path
-        self._sockets = Sockets()
-        self._abort = abort
+    def __init__(self, address: Address) -> None:
+        self._address = address
         self._connect_loop()
 
     def _connect_loop(self) -> None:
         self._loop = asyncio.get_running_loop()
-        self._transport = httpx.AsyncHTTPTransport(verify=self._tls, uds=self._socket_path, limits=POOL_LIMITS)
-        # A proxy of the environment must not get the credential.
+        limits = httpx.Limits(max_connections=None, max_keepalive_connections=IDLE_CONNECTIONS, keepalive_expiry=IDLE_SECONDS)
+        self._transport = httpx.AsyncHTTPTransport(verify=self._address.tls, uds=self._address.socket_path, limits=limits)
         self._http = httpx.AsyncClient(transport=self._transport, trust_env=False)
 
-    async def send(self, method: str, url: str, **options: Any) -> httpx.Response:
+    async def send(self, request: httpx.Request, timeout: float, wait: float, abort: Flag) -> httpx.Response:
         # The connections of an earlier `asyncio.run` have ended with their loop.
         if self._loop is not asyncio.get_running_loop():
             self._connect_loop()
+        timeouts = httpx.Timeout(timeout + wait, connect=min(timeout, CONNECT_TIMEOUT))
+        request.extensions = {"timeout": timeouts.as_dict(), "trace": self._trace}
 
         # The timeouts of httpx cancel their task. In the caller's task, they could swallow a cancellation that arrives at the same time.
-        exchange = _spawn("hivemind request", self._http.request(method, url, extensions={"trace": self._trace}, **options))
+        exchange = _spawn("hivemind request", self._http.send(request))
         exchange.add_done_callback(_ignore_result)
         over = asyncio.Event()
         exchange.add_done_callback(lambda _: over.set())
         try:
-            with waking(_waker(over), self._abort):
+            with waking(_waker(over), abort):
                 await over.wait()
         finally:
             exchange.cancel()
@@ -82,14 +80,16 @@ class AsyncioPool:
             await self._transport.aclose()
 
     async def _trace(self, event: str, details: dict[str, Any]) -> None:
-        self._sockets.trace(event, details)
+        if event in ("connection.connect_tcp.complete", "connection.connect_unix_socket.complete", "connection.start_tls.complete"):
+            stream = details["return_value"]
+            keep_from_children(stream, stream.get_extra_info("socket"))
 
 
 class AsyncioRuntime:
     is_async = True
 
-    def pool(self, tls: ssl.SSLContext, socket_path: str | None, abort: Flag) -> AsyncioPool:
-        return AsyncioPool(tls, socket_path, abort)
+    def pool(self, address: Address) -> AsyncioPool:
+        return AsyncioPool(address)
 
     async def wait(self, seconds: float, *flags: Flag) -> bool:
         woken = asyncio.Event()

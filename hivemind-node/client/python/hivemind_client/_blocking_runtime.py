@@ -2,16 +2,13 @@
 
 import contextlib
 import queue
-import ssl
 import sys
 import threading
 from collections.abc import Coroutine
 from typing import Any, TypeVar, cast
 
-import httpx
-
-from ._runtime import POOL_LIMITS, Action, Flag, waking
-from ._sockets import Sockets
+from ._blocking_pool import BlockingPool
+from ._runtime import Action, Address, Flag, waking
 
 T = TypeVar("T")
 
@@ -25,33 +22,11 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the blocking runtime never suspends")
 
 
-class BlockingPool:
-    def __init__(self, tls: ssl.SSLContext, socket_path: str | None, abort: Flag) -> None:
-        self._transport = httpx.HTTPTransport(verify=tls, uds=socket_path, limits=POOL_LIMITS)
-        # A proxy of the environment must not get the credential.
-        self._http = httpx.Client(transport=self._transport, trust_env=False)
-        self._sockets = Sockets()
-        self._abort = abort
-
-    async def send(self, method: str, url: str, **options: Any) -> httpx.Response:
-        with waking(self._sockets.shut_down, self._abort):
-            return self._http.request(method, url, extensions={"trace": self._trace}, **options)
-
-    async def close(self) -> None:
-        self._transport.close()
-
-    def _trace(self, event: str, details: dict[str, Any]) -> None:
-        self._sockets.trace(event, details)
-        # The socket may have been opened after the others were shut down.
-        if self._abort.is_set():
-            self._sockets.shut_down()
-
-
 class BlockingRuntime:
     is_async = False
 
-    def pool(self, tls: ssl.SSLContext, socket_path: str | None, abort: Flag) -> BlockingPool:
-        return BlockingPool(tls, socket_path, abort)
+    def pool(self, address: Address) -> BlockingPool:
+        return BlockingPool(address)
 
     async def wait(self, seconds: float, *flags: Flag) -> bool:
         # A signal handler may put into this kind of queue while its own thread waits for it.

@@ -1,5 +1,6 @@
 """Chooses the node for each request, and repeats changes whose answer is lost."""
 
+import base64
 import contextlib
 import copy
 import ipaddress
@@ -18,7 +19,7 @@ import httpx
 
 from ._errors import Error, OutcomeUnknown, TooLarge, Unavailable, Unreachable, closed_error, error_of
 from ._lifecycle import Lifecycle, Purpose, Use
-from ._runtime import Flag, Pool, Runtime
+from ._runtime import Address, Flag, Pool, Runtime
 
 T = TypeVar("T")
 
@@ -28,7 +29,6 @@ RETRY_DELAY = 0.25
 REPETITION = 15.0
 #: How long a node may wait for something new.
 WAIT = 5.0
-CONNECT_TIMEOUT = 5.0
 MAX_REQUEST_BYTES = 1 << 20
 
 
@@ -65,19 +65,24 @@ class Request:
 
 
 class _Node:
-    def __init__(self, endpoint: str, credential: str | None) -> None:
+    def __init__(self, endpoint: str, credential: str | None, tls: ssl.SSLContext) -> None:
         self.name = endpoint
-        self.socket_path = endpoint if endpoint.startswith("/") else None
-        url = httpx.URL("http://localhost" if self.socket_path else endpoint)
+        socket_path = endpoint if endpoint.startswith("/") else None
+        url = httpx.URL("http://localhost" if socket_path else endpoint)
         if url.scheme not in ("http", "https") or not url.host:
             raise ValueError(f"{endpoint!r} is not an endpoint; write a URL such as https://eu1:6553, or the path of the daemon's socket")
         self.is_local = _is_loopback(url.host)
         if credential and url.scheme == "http" and not self.is_local:
             raise ValueError(f"{endpoint}: others could read the credential; use https, and set ca_file")
+        self.address = Address(url, socket_path, tls)
         self._url = str(url).rstrip("/")
-        self._headers = {"Accept": "application/json"} | ({"Authorization": f"Bearer {credential}"} if credential else {})
+        self._headers = {"Accept": "application/json", "Accept-Encoding": "gzip", "User-Agent": "hivemind-client"}
+        if url.userinfo:
+            self._headers["Authorization"] = "Basic " + base64.b64encode(f"{url.username}:{url.password}".encode()).decode()
+        elif credential:
+            self._headers["Authorization"] = f"Bearer {credential}"
 
-    async def send(self, pool: Pool, request: Request, timeout: float) -> httpx.Response:
+    async def send(self, pool: Pool, request: Request, timeout: float, abort: Flag) -> httpx.Response:
         is_json = not isinstance(request.body, bytes)
         content = request.body if isinstance(request.body, bytes) else json.dumps(request.body).encode()
         # The node would close the connection during the upload, and the outcome would seem to be unknown.
@@ -85,14 +90,14 @@ class _Node:
             raise TooLarge(f"the request has {len(content)} bytes; the limit is {MAX_REQUEST_BYTES}", "too-large")
         query = request.query | {"wait": duration(request.wait) if request.wait else None}
         try:
-            response = await pool.send(
+            message = httpx.Request(
                 request.method,
                 self._url + request.path,
                 params={name: value for name, value in query.items() if value is not None},
                 content=content,
                 headers=self._headers | request.headers | {"Content-Type": "application/json" if is_json else "application/octet-stream"},
-                timeout=httpx.Timeout(timeout + request.wait, connect=min(timeout, CONNECT_TIMEOUT)),
             )
+            response = await pool.send(message, timeout, request.wait, abort)
         except httpx.InvalidURL as error:
             raise Error(f"a name or key is not valid: {error}", "bad-request") from error
         except (httpx.ConnectError, httpx.ConnectTimeout) as error:
@@ -153,11 +158,10 @@ class Connection:
             raise ValueError("there is no endpoint; name at least one node")
         self.runtime = runtime
         self.has_others = len(endpoints) > 1
-        self._nodes = [_Node(endpoint, credential) for endpoint in endpoints]
+        self._nodes = [_Node(endpoint, credential, tls) for endpoint in endpoints]
         self._preferred = self._nodes[0]
         self._timeout = timeout
-        self._tls = tls
-        self._by_process = {os.getpid(): Lifecycle(runtime, tls)}
+        self._by_process = {os.getpid(): Lifecycle(runtime)}
         self._has_answered = False
         # Without a credential, a local client is a user of that node's host, and another node would not recognize its repetition.
         self._is_one_sender = bool(credential) or not any(node.is_local for node in self._nodes)
@@ -167,7 +171,7 @@ class Connection:
         """That of this process. With the connections of its parent, a forked child would read the answers of other processes."""
         process = os.getpid()
         if process not in self._by_process:
-            own = Lifecycle(self.runtime, self._tls)
+            own = Lifecycle(self.runtime)
             if any(inherited.closed.is_set() for inherited in self._by_process.copy().values()):
                 own.closing.set()
             self._by_process.setdefault(process, own)
@@ -248,7 +252,7 @@ class Connection:
         if abort.is_set():
             raise closed_error()
         try:
-            response = await node.send(lifecycle.pool(node.socket_path, abort), request, request.timeout or self._timeout)
+            response = await node.send(lifecycle.pool(node.address), request, request.timeout or self._timeout, abort)
         except Error as error:
             # The node is not at fault, and the last requests still go there.
             if request.wait and abort.is_set():

@@ -10,12 +10,11 @@ set a flag if its thread is in the middle of a use. The end of the last use does
 
 import enum
 import os
-import ssl
 import threading
 from contextvars import ContextVar
 
 from ._errors import closed_error
-from ._runtime import Action, Flag, Pool, Runtime
+from ._runtime import Action, Address, Flag, Pool, Runtime
 
 
 class Purpose(enum.Enum):
@@ -61,16 +60,15 @@ class Use:
 class Lifecycle:
     """What a client has in one process. A forked child gets a new one, and leaves that of its parent alone."""
 
-    def __init__(self, runtime: Runtime, tls: ssl.SSLContext) -> None:
+    def __init__(self, runtime: Runtime) -> None:
         self.closing = Flag()
         self.closed = Flag()
         self.uses: set[Use] = set()
         #: These run after the last use.
         self.clean_ups: set[Action] = set()
         self._runtime = runtime
-        self._tls = tls
         self._process = os.getpid()
-        self._pools: dict[tuple[str | None, Flag], Pool] = {}
+        self._pools: dict[Address, Pool] = {}
         self._only_once = threading.Lock()
 
     def is_inherited(self) -> bool:
@@ -87,9 +85,8 @@ class Lifecycle:
         # Work may leave its requests to other threads.
         return purpose is Purpose.CALL and any(use.purpose is Purpose.WORK for use in self.uses.copy())
 
-    def pool(self, socket_path: str | None, abort: Flag) -> Pool:
-        key = (socket_path, abort)
-        return self._pools.get(key) or self._pools.setdefault(key, self._runtime.pool(self._tls, socket_path, abort))
+    def pool(self, address: Address) -> Pool:
+        return self._pools.get(address) or self._pools.setdefault(address, self._runtime.pool(address))
 
     async def close(self, wait: float) -> None:
         self.closing.set()

@@ -32,13 +32,15 @@ class OwnEntry:
         request = self._request.with_key()
         try:
             self._revision = (await self._connection.change(request)).headers["ETag"]
-        except BaseException as error:
-            # After an interruption, the program has nothing with which it could end the entry.
-            if not isinstance(error, Exception):
-                await self._runtime.finish(lambda: self._undo(request))
+            self._runtime.start(f"hivemind instance {request.path}", self._keep, self._ended)
+            self._lifecycle.clean_ups.add(self._end_quietly)
+        except Error:
             raise
-        self._runtime.start(f"hivemind instance {request.path}", self._keep, self._ended)
-        self._lifecycle.clean_ups.add(self._end_quietly)
+        except BaseException:
+            # After an interruption, the program has nothing with which it could end the entry.
+            self._ending.set()
+            await self._runtime.finish(lambda: self._undo(request))
+            raise
 
     async def end(self) -> None:
         if self._lifecycle.is_inherited():

@@ -2,9 +2,9 @@
 
 Each rule of the package is written once, as a coroutine that awaits only other such coroutines and the methods of a `Runtime`:
 
-    Client      -> run() -+                           +-> BlockingRuntime: threads, httpx.Client
+    Client      -> run() -+                           +-> BlockingRuntime: threads, http.client
                           +-> Calls, Lease, Worker... +
-    AsyncClient -> await -+                           +-> AsyncioRuntime: tasks, httpx.AsyncClient
+    AsyncClient -> await -+                           +-> AsyncioRuntime: tasks, httpx
 
 The methods of the blocking runtime block and never suspend. So `run` completes a coroutine in the caller's thread, without an event loop.
 
@@ -14,14 +14,18 @@ An *interruption* is a KeyboardInterrupt, a SystemExit, or the cancellation of a
 import contextlib
 import ssl
 from collections.abc import Callable, Coroutine, Iterator
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 import httpx
 
 Action = Callable[[], Coroutine[Any, Any, None]]
 
-#: Without a limit, requests that wait cannot hold up a renewal.
-POOL_LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=20)
+#: In seconds.
+CONNECT_TIMEOUT = 5.0
+#: A pool keeps this many connections, for this time. Those in use have no limit, so requests that wait cannot hold up a renewal.
+IDLE_CONNECTIONS = 20
+IDLE_SECONDS = 5.0
 
 
 class Flag:
@@ -54,11 +58,20 @@ def waking(wake: Callable[[], object], *flags: Flag) -> Iterator[None]:
             flag._wakers.remove(wake)
 
 
-class Pool(Protocol):
-    """HTTP connections of one process."""
+@dataclass(frozen=True, eq=False)
+class Address:
+    """How to connect to a node."""
 
-    async def send(self, method: str, url: str, **options: Any) -> httpx.Response:
-        """The options are those of `httpx.Client.request`."""
+    url: httpx.URL
+    socket_path: str | None
+    tls: ssl.SSLContext
+
+
+class Pool(Protocol):
+    """The connections of one process to one node. They use no proxy of the environment, which would get the credential."""
+
+    async def send(self, request: httpx.Request, timeout: float, wait: float, abort: Flag) -> httpx.Response:
+        """Raises the errors of httpx. The answer may take `wait` longer than `timeout`. When `abort` is set, it fails at once."""
 
     async def close(self) -> None: ...
 
@@ -67,8 +80,7 @@ class Runtime(Protocol):
     #: Whether it can await a coroutine of the program.
     is_async: bool
 
-    def pool(self, tls: ssl.SSLContext, socket_path: str | None, abort: Flag) -> Pool:
-        """When `abort` is set, all requests of the pool fail at once."""
+    def pool(self, address: Address) -> Pool: ...
 
     async def wait(self, seconds: float, *flags: Flag) -> bool:
         """Waits until one of the flags is set, or the time is over. Returns whether one is set."""
