@@ -6,6 +6,7 @@ A program can cancel all tasks, as `asyncio.run` does at its end. That includes 
 import asyncio
 import contextlib
 import math
+import ssl
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
@@ -73,11 +74,19 @@ class AsyncioPool:
             exchange.cancel()
         if not exchange.done() or exchange.cancelled():
             raise httpx.ReadError("the request was cancelled")
-        return exchange.result()
+        # httpx lets some errors of TLS through, which would end the renewals of a lock.
+        try:
+            return exchange.result()
+        except ssl.SSLCertVerificationError as error:
+            raise httpx.ConnectError(str(error)) from error
+        except OSError as error:
+            raise httpx.ReadError(str(error)) from error
 
     async def close(self) -> None:
         if self._loop is asyncio.get_running_loop():
-            await self._transport.aclose()
+            # Old versions of httpx close the connections, and then complain about the requests that were abandoned.
+            with contextlib.suppress(RuntimeError):
+                await self._transport.aclose()
 
     async def _trace(self, event: str, details: dict[str, Any]) -> None:
         if event in ("connection.connect_tcp.complete", "connection.connect_unix_socket.complete", "connection.start_tls.complete"):
