@@ -8,6 +8,7 @@ import statistics
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from pathlib import Path
 
 from filling import create, fill, subject, value
 from harness import Cluster, Node, paused, three_voters, until, wait_until
@@ -55,6 +56,16 @@ class Reader:
         return True
 
 
+def write_until_new(cluster: Cluster, victim: Node, files: Files, former: set[Path]) -> None:
+    """Repeats some keys. The writes that it takes depend on the size of the last snapshot."""
+
+    def has_new() -> bool:
+        fill(cluster.founder, "kv", range(100), SIZES["kv"])
+        return not former.issuperset(victim.disk.paths(files))
+
+    wait_until(f"{victim.name} has a new file of the kind {files}", has_new)
+
+
 def prepare(cluster: Cluster, victim: Node) -> None:
     """Fills the region in two halves. Outdated blocks come from the files of the first half."""
     create(cluster.founder, "log", False)
@@ -63,7 +74,7 @@ def prepare(cluster: Cluster, victim: Node) -> None:
         for stream, size in SIZES.items():
             fill(cluster.founder, stream, numbers, size)
         for files, paths in former.items():
-            victim.disk.await_new(files, paths)
+            write_until_new(cluster, victim, files, paths)
             if is_first:
                 with paused(victim.program.process):
                     victim.disk.remember(files)
