@@ -302,6 +302,13 @@ impl Group {
             return None;
         }
         let index = panic.entry?;
+        if self.id.is_state_machine() {
+            return Some(format!(
+                "{} stopped on this host at entry {index}; start a version of its program that can apply it. Its data stays. It panicked: {}",
+                self.title(),
+                panic.message
+            ));
+        }
         // A long problem is cut, so the message comes last.
         Some(format!(
             "{} has panicked at entry {index} on this host; {}. If the others work, evict this host, and let it join again. Report this bug: {}",
