@@ -11,7 +11,8 @@ use super::{append, compact, create_voter, entries, identity, log, open, open_er
 use crate::parity::{BLOCK, Parity};
 use crate::scramble::scramble;
 use crate::snapshot_files::parity_path;
-use crate::{OpenError, StoppedFolder, WriteError, damaged_files_problem};
+use crate::stopped_folder::StoppedFolder;
+use crate::{OpenError, WriteError, damaged_files_problem};
 
 fn snapshot_file(dir: &Path, index: u64) -> PathBuf {
     dir.join(format!("snapshots/{index:020}-{:020}.snapshot", 1))
