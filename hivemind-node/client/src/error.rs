@@ -52,7 +52,7 @@ pub enum ClientError {
         /// The name that was requested.
         region: Arc<str>,
     },
-    /// The name is that of a program's state machine.
+    /// A program's state machine has this name.
     #[error("{region} is the state machine of a program, and has no keys or streams; `hivemind region list` shows the regions")]
     NoRecords {
         /// The name that was requested.

@@ -47,7 +47,7 @@ pub struct RegionCopyReports {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct RegionCopyReport {
-    /// The copy.
+    /// The fields that every version answers.
     #[serde(flatten)]
     pub copy: RegionCopy,
     /// Whether it has differed from the copies of the other voters, and may have wrong records.

@@ -160,7 +160,7 @@ pub struct Readiness {
 #[schemars(rename = "Status")]
 #[non_exhaustive]
 pub struct StatusReport {
-    /// The status.
+    /// The fields that every version answers.
     #[serde(flatten)]
     pub status: Located<Status>,
     /// The state machines in which the node takes part. Missing if there are none.
