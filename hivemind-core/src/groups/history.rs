@@ -97,6 +97,13 @@ impl History {
         self.contradicted.clear();
     }
 
+    /// A recovery continues this copy on one voter. It answers for the former leaders, which cannot report anything any more.
+    pub(super) fn continue_on(&mut self, voter: NodeId) {
+        if !self.contradicted.is_empty() {
+            self.contradicted = BTreeSet::from([voter]);
+        }
+    }
+
     pub(super) fn contradicts(&self, node: NodeId) -> bool {
         self.contradicted.contains(&node)
     }
@@ -139,6 +146,12 @@ mod tests {
                 copy.check_results(LEADER, latest, at_last_entry);
             }
         }
-        assert_eq!(copies.map(|copy| copy.contradicts(LEADER)), [false, true]);
+        assert_eq!(copies.each_ref().map(|copy| copy.contradicts(LEADER)), [false, true]);
+
+        let survivor = NodeId::new(1, 2);
+        for copy in &mut copies {
+            copy.continue_on(survivor);
+        }
+        assert_eq!(copies.map(|copy| copy.contradicts(survivor)), [false, true]);
     }
 }

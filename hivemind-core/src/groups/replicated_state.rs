@@ -155,6 +155,9 @@ impl<D: ReplicatedData> ReplicatedState<D> {
     /// The same state with another node as the only voter.
     pub(super) fn with_sole_voter(mut self, voter: NodeId) -> Self {
         self.replication.configuration = Configuration::of_voters(BTreeSet::from([voter]));
+        if let Some(history) = &mut self.replication.history {
+            history.continue_on(voter);
+        }
         self
     }
 

@@ -80,8 +80,8 @@ fn of_state_machine(name: &str, own: NodeId, status: &ComparisonStatus, is_leade
     }
     status.has_rewritten.then(|| {
         format!(
-            "the state machine {name} on {} has replayed commands with other results than it had acknowledged. To get those back, start \
-             the former program there at once. Otherwise, choose a copy: `hivemind region verify {name} --trust HOST`",
+            "the state machine {name} on {} has replayed commands with other results than were acknowledged. After a crash, start \
+             the former program there at once to get them back. Otherwise, choose a copy: `hivemind region verify {name} --trust HOST`",
             name_of(state, own)
         )
     })
