@@ -427,7 +427,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {
-        if self.group.as_ref()?.has_diverged() {
+        let group = self.group.as_ref()?;
+        // A query that hangs would keep the backup from ending. Another voter can send the state.
+        if group.has_diverged() || (D::RUNS_PROGRAM && group.is_stalled()) {
             return None;
         }
         self.state().map(|state| Box::new(state.clone().encoder()) as Box<_>)

@@ -336,6 +336,7 @@ impl DecodedBackup {
                 state.go_back_to_copy(group, node).map_err(refused)?;
             }
         }
+        let restored = state.cluster_state.clone();
         let mut logs = BTreeMap::from([(GroupId::CONTROL, bootstrap_log(state))]);
         let mut set_aside = RestoredCopies::default();
         let mut copies = Vec::new();
@@ -345,6 +346,11 @@ impl DecodedBackup {
                 logs.insert(group, copy.into_log(node));
             }
             let Some(region) = regions.get(&group) else { continue };
+            // The copy of a state machine names the group that it will start. Otherwise the node would write it again for that.
+            let group = match restored.region(&region.name) {
+                Some((next, held)) if next.is_state_machine() && held.has_member(node) => next,
+                Some(_) | None => group,
+            };
             let write = set_aside.add(group, region, snapshot, epoch, keys).map_err(|error| RestoreError::Snapshot { group, error })?;
             copies.push(write);
         }
