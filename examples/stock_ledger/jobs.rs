@@ -1,4 +1,6 @@
 //! A worker and a leader beside the state machine. Both stop in order.
+//!
+//! If one fails, it only logs that: the host must keep its vote.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@ from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart
 from .event import Event
 from .network import LinkCut, UdpDropped
 from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
-from .stock import StockKilled, StockRestarted, StockUpgraded
+from .stock import StockKilled, StockReplaced, StockRestarted, StockUpgraded
 from .voters import BlockDamaged, ClockJumps, DiskFills, LogEndLost
 
 EVENTS: list[type[Event]] = [
@@ -33,6 +33,7 @@ EVENTS: list[type[Event]] = [
     DiskFills,
     ClockJumps,
     StockKilled,
+    StockReplaced,
     StockRestarted,
     StockUpgraded,
 ]

@@ -1,5 +1,6 @@
-"""The hosts of the stock ledger crash, restart, and get a second version."""
+"""The hosts of the stock ledger crash, are replaced, restart, and get a second version."""
 
+import shutil
 from collections.abc import Iterable
 
 from harness import until
@@ -39,6 +40,28 @@ class StockKilled(StockEvent):
         self.last()
         for host in victims:
             host.start()
+
+
+class StockReplaced(StockEvent):
+    """A host is lost for good, and a new one joins with its name."""
+
+    kind = "stock-replaced"
+    durations = (3, 8)
+
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return [host.name for host in layout.stock_hosts]
+
+    def needs(self) -> Iterable[Part]:
+        return [*super().needs(), *self.layout.voters]
+
+    def happen(self, company: Company, costs: Costs) -> None:
+        host = next(host for host in company.stock_hosts if host.name == self.subject)
+        host.kill()
+        self.last()
+        company.administer("member", "delete", host.name, "--yes")
+        shutil.rmtree(host.data)
+        company.admit(host)
 
 
 class StockRestarted(StockEvent):

@@ -24,7 +24,7 @@ class StockHost(Node):
         #: Where it listens. Empty for the default.
         self.listen: list[str] = []
         self.admission_options = ["--regions", "ledger"]
-        self.grants = ["write ledger/*", "write global/deliveries", "write global/kv/stock", "write global/registry"]
+        self.grants = ["write ledger/*", "write global/deliveries", "write global/kv/stock", "write global/registry/srv/ledger"]
 
     def create(self, token: str | None = None) -> str:
         assert token, "the program only joins"

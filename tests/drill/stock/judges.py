@@ -12,6 +12,8 @@ HANDOVER = 3
 
 
 def the_stock_ledger_answers(record: Record) -> Iterator[Note]:
+    if all(len(movement.counts) > 1 for movement in record.stock.movements):
+        yield Note(0, "nothing was acknowledged")
     for failure in record.stock.failures:
         if not any(outage.overlaps(failure.span) for outage in record.stock.outages):
             yield Note(failure.span.start, failure.error)
