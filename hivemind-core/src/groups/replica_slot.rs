@@ -126,8 +126,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
             return self.give_up(Some(asker));
         };
-        // A probe must not wait behind the slow queries of a program.
-        if D::RUNS_PROGRAM && query.body == STATE_MACHINE_PROBE {
+        // A probe must not wait behind the slow queries of a program. But it waits for a restore, because that may fail.
+        if D::RUNS_PROGRAM && query.body == STATE_MACHINE_PROBE && state.data.preparation().is_none() {
             return self.add_answers([(asker, Some(Bytes::new()))]);
         }
         if D::RUNS_PROGRAM {

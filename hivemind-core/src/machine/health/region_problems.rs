@@ -113,7 +113,9 @@ fn title_of(state: &ClusterState, name: &RegionName) -> String {
 
 fn how_to_add_host(state: &ClusterState, name: &RegionName) -> String {
     if state.is_state_machine(name) {
-        format!("run its program on another host, as a voter or with the region {name}. A daemon cannot take part")
+        format!(
+            "run its program on another host, with the region {name} and a token from `hivemind token create --regions {name}`. A daemon cannot take part"
+        )
     } else {
         format!("add \"{name}\" to `regions` in the settings of another host, and restart it")
     }

@@ -98,21 +98,19 @@ pub(crate) async fn verify(client: &ApiClient, args: &VerifyArgs, printer: &Prin
         Err(error) if body.trust.is_some() => return Err(error.after("the copy may have been chosen: see `hivemind problems`")),
         result => result?,
     };
-    let mut rewritten = Vec::new();
     // Any other result is a failure whatever the checks find.
     if matches!(report.result, ComparisonResult::Equal | ComparisonResult::Alone) {
         let checked = wait_for_checks(client, &body).await?;
         keep_intact(&mut report, &checked.intact);
         // A choice accepts these results, although the voters may not have applied that yet.
-        if report.trusted.is_none() {
-            rewritten = checked.rewritten;
+        if report.trusted.is_none() && !checked.rewritten.is_empty() {
+            return Err(CliError::Refused(describe_rewrite(&checked.rewritten)));
         }
     }
+    printer.data(&report, |report| describe_report(&group, report))?;
     // A region also follows a majority that happens to agree with the operator.
     let is_followed = !group.is_state_machine || report.trusted == body.trust;
-    let result = outcome(&report, if is_followed { body.trust.as_ref() } else { None });
-    printer.data(&report, |report| describe_report(&group, report))?;
-    if rewritten.is_empty() { result } else { Err(CliError::Refused(describe_rewrite(&rewritten))) }
+    outcome(&report, if is_followed { body.trust.as_ref() } else { None })
 }
 
 /// Waits until no voter checks its files and logs.

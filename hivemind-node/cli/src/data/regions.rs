@@ -153,7 +153,7 @@ async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Resul
             };
             let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
             let mut group = format!("\n{}", describe_groups(group.as_slice(), placements, state_machines));
-            if has_several_copies {
+            if has_several_copies || comparisons.iter().any(|comparison| !comparison.rewritten.is_empty()) {
                 group.extend(comparisons.iter().map(|comparison| describe_comparison(comparison, state_machines)));
             }
             table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress, state_machines)
@@ -170,7 +170,8 @@ async fn create(client: &ApiClient, name: &RegionName, options: &RegionOptions, 
     let is_complete = |region: &Region| region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size;
     let found = loop {
         sleep(READY_INTERVAL).await;
-        let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
+        let found: WithProgress<RegionReport> =
+            client.get(&routes::region(name)).await.map_err(|error| error.after(&format!("{name} was created")))?;
         if is_complete(&found.report.region) || Instant::now() >= until {
             break found;
         }
@@ -193,7 +194,9 @@ fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
     }
     let (kind, advice) = match found.state_machines.is_empty() {
         true => ("region", format!("set `regions = [\"{name}\"]` in node.toml, and restart it")),
-        false => ("state machine", format!("run its program, as a voter or with the region {name}")),
+        false => {
+            ("state machine", format!("run its program with the region {name}, and a token from `hivemind token create --regions {name}`"))
+        }
     };
     let first = if *ready { String::new() } else { format!("the {kind} starts when enough hosts take part in it. ") };
     printer.note(&format!("{first}{} of {size} hosts take part. On another one, {advice}", hosts.len()));
