@@ -117,6 +117,10 @@ pub(super) fn adoption(name: RegionName, state: &ClusterState, host: &HostView<'
         return None;
     }
     let groups = host.groups.overview();
+    // A replica that still replays its log may know former voters.
+    if groups.copy_report(fixed).is_stalled {
+        return None;
+    }
     let configuration = groups.configuration(fixed)?;
     let is_stable_leader = groups.leader(fixed) == Some(host.node) && configuration.outgoing.is_empty();
     // Only a region can be recovered by itself. But this copy may also be the rest of a group that was adopted and deleted.
