@@ -82,7 +82,7 @@ pub(crate) struct LogReplacement {
 enum NewLog {
     /// Only the term and the vote remain, or nothing.
     Empty { ballot: Option<Bytes> },
-    /// The region continues on this node with a log that contains all of the copy `source`. `None`: another host has that copy.
+    /// The region continues on this node with a log that contains all of the copy `source`. `None`: no copy here is replaced.
     Continued { log: RecoveredRaftLog, source: Option<Box<CopyLabel>> },
     /// The region of a state machine takes over the log of its fixed group.
     Moved { log: RecoveredRaftLog, fixed: GroupId },

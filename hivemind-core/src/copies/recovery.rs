@@ -9,7 +9,7 @@ use super::handover::is_awaited;
 use super::set_aside::{CopyLabel, DEFAULT_SIZE, SetAsideCopy};
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
 use crate::caught_panic::catch_panic;
-use crate::groups::{RegionCopy, snapshot_time};
+use crate::groups::{OpaqueCopy, RegionCopy, snapshot_time};
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
 use crate::own_membership::Phase;
@@ -144,6 +144,10 @@ impl RegionCopies {
             Ok(log) => log,
             Err(error) => return host.groups.handle_failure(group, error),
         };
+        // Only the source still has the commands, from which the former program gets the acknowledged results.
+        if group.is_state_machine() && OpaqueCopy::of_log(&log).is_some_and(|copy| copy.is_rewritten(host.ctx.node)) {
+            source = None;
+        }
         let Some(identity) = &mut host.identity else { return };
         identity.raft_groups.insert(group);
         let writes = log.writes(group).into_iter().chain([Write::Identity(identity.clone())]).collect();

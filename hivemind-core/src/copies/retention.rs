@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::fixed_copies::region_of_fixed_group;
 use super::handover::is_awaited;
-use super::set_aside::{CopyLabel, Place, SetAsideCopy};
+use super::set_aside::{CopyLabel, NO_HISTORY, Place, SetAsideCopy};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::groups::{FrozenCopy, LogEnd, OpaqueCopy, probe, snapshot_time};
@@ -72,7 +72,15 @@ impl RegionCopies {
 
     /// Stops the replica of a group that has removed this node. A log that could not be read or written stays as it is.
     pub(super) fn retire_replica(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
-        let frozen = self.freeze(group, host);
+        let mut frozen = self.freeze(group, host);
+        // Only an operator knows which results of a state machine are right, so its majority does not replace this copy.
+        let differs = host.groups.overview().comparisons().any(|(compared, _, status)| compared == group && status.has_difference());
+        if let Some((label, _)) = &mut frozen
+            && group.is_state_machine()
+            && differs
+        {
+            label.history.1 = NO_HISTORY;
+        }
         let Some(ballot) = host.groups.regions_mut().stop(group) else { return };
         match frozen {
             Some((label, data)) => {

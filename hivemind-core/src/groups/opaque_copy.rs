@@ -53,6 +53,11 @@ impl OpaqueCopy {
         self.0.final_position()
     }
 
+    /// Whether a replay on this voter has changed the results of commands.
+    pub(crate) fn is_rewritten(&self, voter: NodeId) -> bool {
+        self.0.state.contradicts(voter)
+    }
+
     pub(crate) fn into_frozen(self) -> Box<dyn FrozenCopy> {
         Box::new(self.0)
     }
