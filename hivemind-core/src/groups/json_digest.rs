@@ -38,7 +38,16 @@ fn string_length(json: &[u8]) -> usize {
 struct Container<'a> {
     /// The key of the next value. Empty in an array.
     key: &'a [u8],
+    members: usize,
     sum: u64,
+}
+
+impl Container<'_> {
+    /// Whether the next value is a field of a struct, and neither an item of an array nor the content of a variant, as in `{"Err":null}`.
+    fn is_at_field(&self, is_last: bool) -> bool {
+        let is_variant = self.members == 1 && is_last && self.key.get(1).is_some_and(u8::is_ascii_uppercase);
+        self.members > 0 && !is_variant
+    }
 }
 
 /// A hash that ignores the order in objects, and also in arrays, because a set is an array. It leaves out members that are `null`, so that
@@ -54,9 +63,11 @@ pub fn json_hash(json: &[u8]) -> u64 {
                 let inner = std::mem::replace(&mut current, outer.pop().unwrap_or_default());
                 EffectHash::new(inner.sum).bytes(token).bytes(current.key).add_to(&mut current.sum);
             }
-            _ if tokens.next_if(|next| *next == b":").is_some() => current.key = token,
-            // `Err(())` must differ from `Ok(())`.
-            b"null" if !current.key.is_empty() && current.key != b"\"Err\"" => {}
+            _ if tokens.next_if(|next| *next == b":").is_some() => {
+                current.key = token;
+                current.members += 1;
+            }
+            b"null" if current.is_at_field(tokens.peek().is_some_and(|next| *next == b"}")) => {}
             _ => EffectHash::new(0).bytes(token).bytes(current.key).add_to(&mut current.sum),
         }
     }
@@ -96,6 +107,7 @@ mod tests {
         for (one, other) in [
             (r#"{"a":1,"b":[1,2,{"c":3,"d":4}]}"#, r#"{ "b": [{"d":4,"c":3}, 2, 1], "a": 1 }"#),
             (r#"["\\","\"],"]"#, r#"["\"],","\\"]"#),
+            (r#"{"a":null}"#, r#"{"a":null,"Note":null}"#),
             (r#"{"a":1}"#, r#"{"note":null,"a":1}"#),
         ] {
             assert_eq!(json_hash(one.as_bytes()), json_hash(other.as_bytes()), "{one}");
@@ -105,7 +117,7 @@ mod tests {
     #[test]
     fn other_values_have_other_hashes() {
         let values = r#"1 "1" -1 null [] {} [null] [1] [1,1] [2,2] [1,3] [[1],[3]] [[1,3],[]] {"a":1,"b":2} {"a":2,"b":1} {"a":[1]} {"b":[1]}
-            {"Err":null} {"Err":0} {"Ok":0} 18446744073709551617 18446744073709551618 "open\"#;
+            {"Ok":null} {"Err":null} {"Err":0} {"Ok":0} 18446744073709551617 18446744073709551618 "open\"#;
         let mut hashes = std::collections::BTreeSet::new();
         for value in values.split_whitespace() {
             assert!(hashes.insert(json_hash(value.as_bytes())), "{value}");

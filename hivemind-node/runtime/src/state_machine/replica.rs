@@ -96,7 +96,10 @@ impl<M: StateMachine> Replica<M> {
 impl<M: StateMachine> ReplicatedData for Replica<M> {
     const KIND: &'static str = "the state machine";
     const RUNS_PROGRAM: bool = true;
-    const VERSION: u32 = M::VERSION;
+    const VERSION: u32 = {
+        assert!(M::VERSION >= 1, "the first VERSION of a state machine is 1");
+        M::VERSION
+    };
 
     type Query = Bytes;
     type Topic = ();
