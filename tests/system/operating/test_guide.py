@@ -49,7 +49,7 @@ class Command:
         # The widths of columns vary.
         parts = [re.escape(" ".join(part.split())) for part in self.output.split("…")]
         assert re.fullmatch(".*".join(parts), " ".join(output.split())), f"{self.machine}$ {self.line}\n{output}"
-        must_fail = self.output.startswith("error:") or self.line == "hivemind problems"
+        must_fail = self.output.startswith("error:")
         assert (status != 0) == must_fail, f"{self.machine}$ {self.line}\nhas the status {status}:\n{output}"
         return True
 

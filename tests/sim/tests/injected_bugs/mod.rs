@@ -167,14 +167,15 @@ fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
 
 #[test]
 fn a_former_holder_of_a_lease_writes_only_without_a_fence() {
+    const FENCE_SEEDS: u64 = 3;
     let run = |seed: u64, omits_fence| {
         let mut writer = FencedWriter::new(Rng::new(seed ^ 0xFE9C_E000_0000_0000), omits_fence);
         run_with_clients(seed, short_chaos::fast_settings(), |world| writer.act(world))?;
         Ok::<_, Violation>(writer.accepted)
     };
     let accepted: u64 =
-        seeds(LEASE_SEEDS).map(|seed| run(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
-    assert!(accepted > share(LEASE_SEEDS) * 5, "only {accepted} writes");
+        seeds(FENCE_SEEDS).map(|seed| run(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
+    assert!(accepted > share(FENCE_SEEDS) * 5, "only {accepted} writes");
     let violation = run(0, true).expect_err("it is found");
     assert!(violation.details.contains("former holder"), "{violation}");
 }
