@@ -50,7 +50,8 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn query_journal(&mut self, slot: Slot) -> Result<Option<RequestId>, Violation> {
-        let query = codec::encode(&0_u8).into();
+        // A zero would be the probe, which no program gets.
+        let query = codec::encode(&1_u8).into();
         let input = |request| MachineInput::QueryGroup { request, group: journal_id(), query, is_linearizable: true };
         self.send_request(slot, RequestPurpose::UseRegion, input)
     }
