@@ -346,9 +346,9 @@ impl DecodedBackup {
                 logs.insert(group, copy.into_log(node));
             }
             let Some(region) = regions.get(&group) else { continue };
-            // The copy of a state machine names the group that it will start. Otherwise the node would write it again for that.
+            // The copy names the group that it will start. So it is deleted when that works, also after a stop in between.
             let group = match restored.region(&region.name) {
-                Some((next, held)) if next.is_state_machine() && held.has_member(node) => next,
+                Some((next, continued)) if continued.has_member(node) => next,
                 Some(_) | None => group,
             };
             let write = set_aside.add(group, region, snapshot, epoch, keys).map_err(|error| RestoreError::Snapshot { group, error })?;
