@@ -264,7 +264,7 @@ fn note_safekeeping(has_ca_key: bool, is_encrypted: bool, printer: &Printer) {
     let ca_key = if has_ca_key { "the passphrase and " } else { "" };
     let age_key = if is_encrypted { "the secret that decrypts the file, and " } else { "" };
     printer.note(&format!(
-        "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {age_key}{ca_key}the recovery key"
+        "it contains keys, streams and state machines. Keep it on no host of the cluster. `hivemind restore` also needs {age_key}{ca_key}the recovery key"
     ));
 }
 
