@@ -161,3 +161,25 @@ fn an_instance_with_an_id_is_served_while_all_its_checks_pass_also_after_a_crash
     run(&host, "service drain my-web").success();
     resolve_until(dns, "my-web.service.hive A", &[]);
 }
+
+#[test]
+fn a_grant_on_a_path_decides_which_locks_a_transaction_can_require() {
+    let (voter, _daemon) = Host::first_voter();
+    let jobs = credential(&voter, "jobs", &["--grant", "write global/kv", "--grant", "write global/registry/srv/jobs"]);
+    let line = format!("kv transaction {jobs}");
+    for (lock, status) in [("user:42", 1), ("jobs/import", 0)] {
+        let first = run(&voter, &format!("lock {lock} -- printenv HIVEMIND_LOCK_TOKEN")).success();
+        assert_eq!(run(&voter, &format!("lock {lock} {jobs} -- true")).status, status);
+
+        // A lease without an end.
+        let key = format!("srv/{lock}/leader");
+        let steps = json!({ "steps": [{ "action": "set", "key": key, "value": "{}" }] });
+        let held = voter.hivemind_with_input(&["kv", "transaction", "--table", "registry", "--json"], steps.to_string()).success();
+        let current = serde_json::from_str::<Value>(&held).unwrap()["revision"].as_u64().unwrap();
+        for (token, status) in [(first.trim().parse::<u64>().unwrap(), 1), (current, status)] {
+            let steps = json!([{ "action": "check_lock", "key": lock, "revision": token }, { "action": "set", "key": lock, "value": "" }]);
+            let output = voter.hivemind_with_input(&line.split_whitespace().collect::<Vec<_>>(), json!({ "steps": steps }).to_string());
+            assert_eq!(output.status, status, "{lock} with {token}: {output:?}");
+        }
+    }
+}
