@@ -31,7 +31,7 @@ const RAFT_NAMES: &[&str] = &[
 ];
 
 /// Names of the variants in `message`, in their order.
-const NAMES: [(&str, &[&str]); 10] = [
+const NAMES: [(&str, &[&str]); 11] = [
     (
         "admission",
         &[
@@ -71,9 +71,11 @@ const NAMES: [(&str, &[&str]); 10] = [
             "request",
             "status-wanted",
             "status",
+            "supports",
         ],
     ),
     ("clock", &["date-wanted", "date"]),
+    ("handover", &["piece-wanted", "piece"]),
 ];
 
 /// Variant number of config messages.
@@ -82,6 +84,8 @@ const CONFIGS: u8 = 4;
 const GROUP: u8 = 6;
 /// Variant number of the messages that compare copies. The number of the group follows it too.
 const COMPARISON: u8 = 8;
+/// The same for the messages that pass the copy of a state machine to its program.
+const HANDOVER: u8 = 10;
 
 impl MessageKind {
     /// The messages that carry the log entries of a region.
@@ -111,7 +115,11 @@ pub fn read_frame_kind(frame: &[u8]) -> Option<(Header, MessageKind)> {
     }
     let (header, read) = codec::decode_prefix::<Header, STREAM_LIMIT>(body).ok()?;
     match body.get(read..)? {
-        [subsystem @ (GROUP | COMPARISON), _, variant, ..] => Some((header, MessageKind(*subsystem, *variant))),
+        [subsystem @ (GROUP | COMPARISON | HANDOVER), rest @ ..] => {
+            // The number of a created group has several bytes.
+            let (_, group_bytes) = codec::decode_prefix::<u32, 16>(rest).ok()?;
+            Some((header, MessageKind(*subsystem, *rest.get(group_bytes)?)))
+        }
         [subsystem, variant, ..] => Some((header, MessageKind(*subsystem, *variant))),
         _ => None,
     }
