@@ -41,7 +41,7 @@ fn a_host_can_stop_or_leave_only_while_the_other_copies_work(content: Content) {
     hosts.push(content.join(&voter, "db3"));
     hosts[0].put("colour");
     wait_for_group(&voter, |group| group.tolerated_failures == 1 && !group.changing);
-    for command in [&["voters"][..], &["region", "show", "eu"], &["region", "verify", "eu"]] {
+    for command in [&["voters"][..], &["timeline"], &["region", "show", "eu"], &["region", "verify", "eu"]] {
         assert!(voter.hivemind(command).success().contains(title), "{command:?}");
     }
     wait_for_metric(&voter, &format!(r#"hivemind_group_info{{group="eu",content="{label}"}} 1"#));

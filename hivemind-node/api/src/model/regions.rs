@@ -74,4 +74,6 @@ pub struct StateMachineReport {
     pub newest_version: Option<u32>,
     /// The hosts that must run a newer program before the version rises.
     pub held_back_by: Vec<String>,
+    /// After a restore or recovery: the hosts that keep its data until a host with its program has taken that over.
+    pub stored_on: Vec<String>,
 }

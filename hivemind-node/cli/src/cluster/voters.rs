@@ -93,10 +93,17 @@ pub(crate) fn describe_groups(groups: &[VoterGroup], placements: &[Placement], m
     let placement_of = |group: &VoterGroup| placements.iter().find(|placement| placement.region == group.region);
     let lines = groups.iter().map(|group| describe_group(group, placement_of(group), machines));
     let leaders = placements.iter().filter_map(|placement| describe_leader(placement, machines));
-    lines.chain(leaders).chain(machines.iter().filter_map(describe_version)).collect()
+    lines.chain(leaders).chain(machines.iter().filter_map(describe_state_machine)).collect()
 }
 
-fn describe_version(machine: &StateMachineReport) -> Option<String> {
+fn describe_state_machine(machine: &StateMachineReport) -> Option<String> {
+    if !machine.stored_on.is_empty() {
+        return Some(format!(
+            "the data of the state machine {} is on {}, until a host with its program takes it\n",
+            machine.name,
+            machine.stored_on.join(", ")
+        ));
+    }
     let mut line = format!("the state machine {} has version {}", machine.name, machine.version?);
     if !machine.held_back_by.is_empty() {
         line += &format!("; version {} waits for a newer program on {}", machine.newest_version?, machine.held_back_by.join(", "));

@@ -198,10 +198,12 @@ fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
             ("state machine", format!("run its program with the region {name}, and a token from `hivemind token create --regions {name}`"))
         }
     };
-    let first = if *ready { String::new() } else { format!("the {kind} starts when enough hosts take part in it. ") };
+    // After a recovery or restore, it has data before it is ready, and one host is enough.
+    let has_voters = found.report.group.as_ref().is_some_and(|group| !group.copies.is_empty());
+    let is_new = !ready && !has_voters && found.state_machines.iter().all(|machine| machine.stored_on.is_empty());
+    let first = if is_new { format!("the {kind} starts when enough hosts take part in it. ") } else { String::new() };
     printer.note(&format!("{first}{} of {size} hosts take part. On another one, {advice}", hosts.len()));
-    // After a recovery or restore, it has voters with data before it is ready.
-    if !ready && found.report.group.as_ref().is_none_or(|group| group.copies.is_empty()) {
+    if is_new {
         printer.note(&format!("if it will never have so many hosts, delete the {kind}, and create it again with --voters 1"));
     }
 }

@@ -25,7 +25,11 @@ pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
             if report.outvoted {
                 state += ", outvoted";
             }
-            vec![region.unwrap_or("?".into()), host, state, revision.map_or("-".into(), |revision| revision.to_string()), time, id]
+            let mut region = region.unwrap_or("?".into());
+            if report.state_machine {
+                region += " (state machine)";
+            }
+            vec![region, host, state, revision.map_or("-".into(), |revision| revision.to_string()), time, id]
         };
         table(&["REGION", "HOST", "STATE", "REVISION", "LAST ACTIVE", "ID"], found.copies.iter().map(row))
     })?;

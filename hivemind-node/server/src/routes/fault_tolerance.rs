@@ -113,7 +113,7 @@ impl Survey {
             has_quorum: health.has_quorum(),
             changing: health.is_changing(),
             tolerated_failures: health.tolerated_failures() as u64,
-            copies: health.hosts().into_iter().map(copy).collect(),
+            copies: (&health.hosts() - &self.holders(group)).into_iter().map(copy).collect(),
         })
     }
 
@@ -133,9 +133,18 @@ impl Survey {
         self.names.iter().filter(|(group, _)| group.is_state_machine()).map(|(group, name)| self.state_machine(*group, name)).collect()
     }
 
+    /// The hosts that keep the data of a state machine for its first voter. They run no copy, and that is not a failure.
+    fn holders(&self, group: GroupId) -> BTreeSet<NodeId> {
+        match self.view.cluster_state.regions().get(&group) {
+            Some(region) if group.is_state_machine() && !region.has_started && region.recovered_from.is_some() => region.leaving.clone(),
+            _ => BTreeSet::new(),
+        }
+    }
+
     fn state_machine(&self, group: GroupId, name: &str) -> StateMachineReport {
         let mut report = StateMachineReport::default();
         report.name = name.to_owned();
+        report.stored_on = self.holders(group).into_iter().map(|node| self.name_of(node)).collect();
         let Some(health) = self.health(group) else { return report };
         // The leader knows the programs of the others.
         let answers = surveyed_comparisons(health).iter().filter_map(|(node, status)| Some((*node, status.version.as_ref()?)));
@@ -275,6 +284,7 @@ impl Survey {
         let is_unready = |other: &NodeId| *other != node && health.copy(*other) != Some(CopyState::Current);
         let unready: Vec<String> = health.hosts().into_iter().filter(is_unready).map(|other| self.name_of(other)).collect();
         Some(match health.stop_obstacle(node)? {
+            _ if self.holders(group).contains(&node) => format!("{title} cannot start without the data on it; see `hivemind problems`"),
             StopObstacle::VotersChange => format!("{title} is changing its voters; try again soon"),
             StopObstacle::VotersUnknown => format!("this host has no copy of {title}, so it cannot be certain; ask a voter"),
             _ if unready.is_empty() => format!("{title} has too few voters to continue without it; add hosts, or accept the pause"),

@@ -124,7 +124,9 @@ impl Follower<'_> {
         };
         let is_cut_off =
             matches!(event, Event::RestartOverdue { .. }) && matches!(logged.event_and_detail(), Ok((_, Some(EventDetail::CutOff))));
-        let mut whereabouts = Whereabouts { site: site.map(str::to_owned), is_cut_off, leader_of: None };
+        let is_state_machine =
+            matches!(event, Event::RegionChanged { group, .. } | Event::RegionDeleted { group, .. } if group.is_state_machine());
+        let mut whereabouts = Whereabouts { site: site.map(str::to_owned), is_cut_off, leader_of: None, is_state_machine };
         if matches!(event, Event::FeatureEnabled { .. })
             && let Ok((_, Some(EventDetail::LeaderSiteChanged { region, site }))) = logged.event_and_detail()
         {

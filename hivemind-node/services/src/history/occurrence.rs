@@ -61,6 +61,8 @@ pub(super) struct Whereabouts {
     pub(super) is_cut_off: bool,
     /// The region for whose leader the event chooses the site. Such an event has no member.
     pub(super) leader_of: Option<String>,
+    /// Whether the region of the event is a state machine.
+    pub(super) is_state_machine: bool,
 }
 
 /// A successful request of an administrator. It tells the author of a change, which the events of the log do not have.

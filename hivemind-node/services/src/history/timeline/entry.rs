@@ -75,12 +75,22 @@ fn with_site(described: TimelineEntry, event: &Event, whereabouts: &Whereabouts)
     let mut text = match event {
         Event::RestartOverdue { member } if whereabouts.is_cut_off => format!("{} is cut off from the voters", name(member)),
         Event::Restarted { member } if whereabouts.site.is_some() => format!("{} is back after a restart or a lost link", name(member)),
+        Event::RegionChanged { region, voters } if whereabouts.is_state_machine => describe_voters("state machine", region, voters),
+        Event::RegionDeleted { region } if whereabouts.is_state_machine => format!("the state machine {region} was deleted"),
         _ => described.text,
     };
     if let Some(site) = &whereabouts.site {
         text = format!("{text} (site {site})");
     }
     TimelineEntry { text, ..described }
+}
+
+fn describe_voters(kind: &str, name: &str, voters: &[MemberRef]) -> String {
+    if voters.is_empty() {
+        format!("the {kind} {name} waits for voters")
+    } else {
+        format!("the {kind} {name} has the voters {}", names(voters))
+    }
 }
 
 /// `None` for the housekeeping of the protocol, and for the first events of a cluster, which have no time.
@@ -123,8 +133,7 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::RecoveryKeyReplaced {} => of_cluster("the recovery key was replaced"),
         Event::RecoveryAcknowledged {} => of_cluster("the last recovery was acknowledged"),
         Event::FeatureEnabled { feature } => of_cluster(&format!("the feature {feature} was enabled")),
-        Event::RegionChanged { region, voters } if voters.is_empty() => of_cluster(&format!("the region {region} waits for voters")),
-        Event::RegionChanged { region, voters } => of_cluster(&format!("the region {region} has the voters {}", names(voters))),
+        Event::RegionChanged { region, voters } => of_cluster(&describe_voters("region", region, voters)),
         Event::RegionDeleted { region } => of_cluster(&format!("the region {region} was deleted")),
         Event::NeighborhoodSplit { .. } | Event::NeighborhoodsMerged { .. } | Event::EpochAdvanced { .. } | Event::CaKeyHeld { .. } => {
             return None;
