@@ -73,11 +73,13 @@ impl<'a> Reader<'a> {
     /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns the records on their way.
     pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
         loop {
+            // Results travel in their own requests. If taking overtook them, the subject would still be blocked, and the consumer would
+            // track all its later records as pending.
+            self.wait().await?;
             let records = until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
             if !records.is_empty() {
                 return Ok(records);
             }
-            self.wait().await?;
         }
     }
 
