@@ -48,6 +48,11 @@ const ERASURE_INTERVAL: Duration = Duration::from_hours(1);
 /// A transfer that makes progress starts again if the region has shrunk by this fraction: a quarter.
 const OBSOLETE_FRACTION: u64 = 4;
 
+/// A follower postpones a snapshot without room by this time. After a start, the leader offers its own state within it.
+const POSTPONEMENT: Duration = Duration::from_secs(10);
+/// A snapshot below this fraction of the memory for records is never postponed, because it frees more room than it takes.
+const SMALL_FRACTION: u64 = 32;
+
 fn record_bytes(state: &impl StateMachine) -> u64 {
     state.region().map_or(0, |region| region.bytes())
 }
@@ -61,6 +66,9 @@ pub(super) struct Renewal {
     /// When the last such snapshot began, and the position of its state.
     erased: (Time, Index),
     reviewed_at: Time,
+    started_at: Time,
+    /// A follower begins no snapshot before this time.
+    postponed_until: Time,
     /// The size of the records in the last snapshot, in bytes.
     record_bytes: u64,
     /// The same for the largest snapshot that a follower may still be fetching.
@@ -69,7 +77,16 @@ pub(super) struct Renewal {
 
 impl Renewal {
     pub(super) fn new(now: Time) -> Self {
-        Renewal { is_due: false, erases_log: false, erased: (now, Index(0)), reviewed_at: now, record_bytes: 0, sent_bytes: 0 }
+        Renewal {
+            is_due: false,
+            erases_log: false,
+            erased: (now, Index(0)),
+            reviewed_at: now,
+            started_at: now,
+            postponed_until: Time::ZERO,
+            record_bytes: 0,
+            sent_bytes: 0,
+        }
     }
 }
 
@@ -169,7 +186,8 @@ impl<S: StateMachine> RaftGroup<S> {
             false => is_urgent || is_log_long,
         };
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
-        if !is_new || !is_due || self.snapshot_builder.is_some() {
+        let is_postponed = ctx.now.time < self.renewal.postponed_until && !self.is_leader();
+        if !is_new || !is_due || is_postponed || self.snapshot_builder.is_some() {
             return;
         }
         let Some(state) = &self.state else { return };
@@ -266,9 +284,24 @@ impl<S: StateMachine> RaftGroup<S> {
             self.snapshot_builder = Some(builder);
             return;
         }
+        if self.must_postpone(builder.bytes.len() as u64, ctx.now.time) {
+            self.renewal.postponed_until = ctx.now.time + POSTPONEMENT;
+            self.renewal.is_due = true;
+            self.renewal.erases_log |= builder.erases_log;
+            return;
+        }
         self.raft.set_snapshot_files(std::mem::take(&mut builder.files));
         let erases_log = builder.erases_log;
         self.store_snapshot(builder.finish(), erases_log, ctx);
+    }
+
+    /// A write without room stops the replica, and the same snapshot is due at its next start. So a follower would never get the state of
+    /// the leader, which may have become much smaller.
+    fn must_postpone(&self, bytes: u64, now: Time) -> bool {
+        let Some(files) = &self.files else { return false };
+        let lacks_room = bytes > files.room_with_reserve().max(files.sizes().memory_bytes / SMALL_FRACTION);
+        let may_get_state = now.since(self.renewal.started_at) < POSTPONEMENT || self.transfer_progress().is_some();
+        lacks_room && may_get_state && !self.is_leader()
     }
 
     fn store_snapshot(&mut self, snapshot: EncodedSnapshot, erases_log: bool, ctx: &Context<'_>) {

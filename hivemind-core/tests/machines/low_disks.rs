@@ -1,6 +1,9 @@
 //! Voters that are short of room.
 
+use std::time::Duration;
+
 use hivemind_core::regions::GLOBAL;
+use hivemind_core::storage::DISK_RESERVE;
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
@@ -59,4 +62,24 @@ fn a_large_table_stops_only_without_a_majority_that_has_room_and_the_problem_nam
     set_disk_full(&mut net, "v3", false);
     net.run(seconds(1));
     assert!(put(&mut net, "v1"));
+}
+
+#[test]
+fn a_follower_that_starts_without_room_waits_before_it_writes_a_snapshot_of_its_own() {
+    let mut net = crate::record_files::cluster(&VOTERS);
+    let snapshot_index =
+        |net: &Network, name: &str| net.disk(name).recover().raft_logs[&GLOBAL].snapshot.as_ref().expect("a snapshot").index;
+    net.kill("v3");
+    // The disk reports that its reserve is used up. It takes no file, so a snapshot is due after 16 MiB of entries.
+    net.disk("v3").files.set_capacity(Some(DISK_RESERVE.wrapping_neg()));
+    let before = snapshot_index(&net, "v3");
+    net.restart("v3");
+    net.run(seconds(1));
+    for _ in 0..36 {
+        assert!(put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200)));
+    }
+    assert!(snapshot_index(&net, "v2") > before);
+    assert_eq!(snapshot_index(&net, "v3"), before);
+    net.run(seconds(15));
+    assert!(snapshot_index(&net, "v3") > before);
 }
