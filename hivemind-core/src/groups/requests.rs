@@ -353,7 +353,7 @@ impl Requests {
 
     /// Sends what is due, to other nodes and to the replica.
     pub(super) fn send_due(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if place.replica.status.is_stalled {
+        if place.replica.status.is_stalled || !place.replica.status.is_voter_or_learner {
             self.pass_queries_on(place, ctx);
         }
         let mut voters = place.voters(&mut self.choice, ctx);
@@ -369,7 +369,7 @@ impl Requests {
         self.send_confirmations(place, ctx);
     }
 
-    /// Leaves the linearizable queries to other voters, because this replica will not reach their position soon.
+    /// Leaves the linearizable queries to other voters, because this replica is stalled or has stopped.
     fn pass_queries_on(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
         let mut waiting = std::mem::take(&mut self.confirming);
         waiting.append(&mut self.unconfirmed);
