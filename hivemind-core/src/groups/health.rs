@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use hivemind_records::internal::{Query, wire};
+use hivemind_records::{DEFAULT_TABLE, StreamName};
 
 use crate::ids::{GroupId, NodeId};
 use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
-use crate::regions::{DEFAULT_TABLE, StreamName};
 
 /// An encoded empty text. It is not JSON, so the programs of all versions answer it with an error.
 pub(super) const STATE_MACHINE_PROBE: &[u8] = &[0];

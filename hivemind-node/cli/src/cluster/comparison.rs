@@ -12,7 +12,7 @@ use serde::Deserialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::voters::title_of;
+use super::group_title::title_of;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm_at_terminal;

@@ -8,8 +8,8 @@ use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use crate::cluster::group_title::title_of;
 use crate::cluster::members::member_name;
-use crate::cluster::voters::title_of;
 use crate::connection::client::ApiClient;
 use crate::terminal::printer::{Printer, counted};
 use crate::terminal::progress::ProgressLine;

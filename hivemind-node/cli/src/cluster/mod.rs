@@ -8,6 +8,7 @@ pub(crate) mod credentials;
 pub(crate) mod events;
 pub(crate) mod features;
 pub(crate) mod grants;
+pub(crate) mod group_title;
 pub(crate) mod history;
 mod host_versions;
 pub(crate) mod id_prefix;

@@ -11,6 +11,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
+use super::group_title::title_of;
 use super::members::{member_name, voting_status_name};
 use super::role_list::{SITE, table_with_regions};
 use crate::cluster::copy_progress::describe_progress;
@@ -77,15 +78,6 @@ pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
 fn site_of(member: &MemberRef, placements: &[Placement]) -> String {
     let mut sites = placements.iter().flat_map(|placement| &placement.sites);
     sites.find(|site| site.voters.contains(member)).and_then(|site| site.site.clone()).unwrap_or_default()
-}
-
-/// The kind and the name of a group. `name` is `None` for the control plane.
-pub(crate) fn title_of(name: Option<&str>, machines: &[StateMachineReport]) -> String {
-    match name {
-        None => "the control plane".to_owned(),
-        Some(name) if machines.iter().any(|machine| machine.name == name) => format!("the state machine {name}"),
-        Some(name) => format!("the region {name}"),
-    }
 }
 
 /// A line for each group, for its leader, and for the version of each state machine.

@@ -11,8 +11,9 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::comparison::{self, VerifyArgs, describe_comparison};
 use crate::cluster::copy_progress::describe_progress;
+use crate::cluster::group_title::title_of;
 use crate::cluster::members::member_name;
-use crate::cluster::voters::{describe_groups, title_of};
+use crate::cluster::voters::describe_groups;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::recovery::confirm_date::{self, ConfirmDateArgs};
