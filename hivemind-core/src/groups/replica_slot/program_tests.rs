@@ -80,13 +80,13 @@ impl Seen {
 }
 
 fn group(voter: &mut Voter<Program>) -> &mut RaftGroup<ReplicatedState<Program>> {
-    voter.0.group.as_mut().unwrap()
+    voter.0.group.as_mut().expect("the replica runs")
 }
 
 fn propose((leader, test): &mut Voter<Program>, counter: u64, command: &[u8]) {
     let id = ProposalId { node: test.node, boot: test.ctx().boot, counter };
     let proposal = Proposal { id, time: test.now.wall, command: command.to_vec().into() };
-    leader.group.as_mut().unwrap().append_with_next_write(proposal, test.now.time + MAX_JOB_TIME);
+    leader.group.as_mut().expect("the replica runs").append_with_next_write(proposal, test.now.time + MAX_JOB_TIME);
 }
 
 fn ask_twice((replica, test): &mut Voter<Program>) {
@@ -96,7 +96,7 @@ fn ask_twice((replica, test): &mut Voter<Program>) {
 }
 
 fn last_command(voter: &Voter<Program>) -> &[u8] {
-    &voter.0.state().unwrap().data.0
+    &voter.0.state().expect("a voter has a state").data.0
 }
 
 #[test]
