@@ -20,7 +20,6 @@ from .event import HostEvent, Part
 class Backup(HostEvent):
     kind = "backup"
     durations = (5,)
-    has_stock = True
 
     @classmethod
     def subjects(cls, layout: Layout) -> list[str]:
@@ -37,26 +36,23 @@ class Backup(HostEvent):
         spare = Node(company, f"restored-{uuid.uuid4().hex[:8]}", network)
         file = spare.folder / "cluster.backup"
         start = company.bank.now()
-        self.save(company.machines[self.host], file)
+        self.save(company, company.machines[self.host], file)
         try:
             self._restore(spare, file)
         except CommandError as error:
             company.bank.ledger.backups.append(Copy(spare.name, start, {}, str(error)))
         else:
             company.bank.ledger.backups.append(replace(company.bank.copy_on(spare), time=start))
-            if self.has_stock:
-                company.warehouse.books.backups.append(replace(self._read_stock(company, spare, network), time=start))
+            company.warehouse.books.backups.append(replace(self._read_stock(company, spare, network), time=start))
             spare.kill()
         shutil.rmtree(spare.folder)
 
-    def save(self, voter: Node, file: Path) -> None:
+    def save(self, company: Company, voter: Node, file: Path) -> None:
         voter.hivemind("backup", file)
 
     def _restore(self, spare: Node, file: Path) -> None:
         spare.hivemind("backup", "verify", file)
-        options = ["--name", spare.name, "--data-dir", spare.data, "--address", spare.address]
-        if self.has_stock:
-            options += ["--reset-region", "ledger"]
+        options = ["--name", spare.name, "--data-dir", spare.data, "--address", spare.address, "--reset-region", "ledger"]
         spare.hivemind("restore", file, "--without-key", "--new-ca", "--yes", *options)
         spare.start()
 
@@ -75,14 +71,16 @@ class Backup(HostEvent):
 
 class OfflineBackup(Backup):
     kind = "offline-backup"
-    # The data folder of a voter has no copy of the stock ledger.
-    has_stock = False
 
     def disturbs(self) -> Iterable[Part]:
-        return [self.host]
+        return [self.host, *self.layout.stock_hosts]
 
-    def save(self, voter: Node, file: Path) -> None:
-        # Otherwise, one voter can lack the last acknowledged writes.
+    def save(self, company: Company, voter: Node, file: Path) -> None:
+        # The data folder of a voter has no copy of the stock ledger.
+        stock_host = company.stock_hosts[0]
+        # Otherwise, one copy can lack the last acknowledged writes.
         voter.catch_up()
-        with voter.stopped(is_crash=True):
-            voter.hivemind("backup", file, "--data-dir", voter.data)
+        until(stock_host.counts)
+        with stock_host.stopped(is_crash=True), voter.stopped(is_crash=True):
+            voter.hivemind("backup", file, "--data-dir", voter.data, "--data-dir", stock_host.data)
+        until(lambda: stock_host.ask("version"))
