@@ -171,7 +171,7 @@ async fn run(mebibytes: u64, time_at_full_rate: Duration) -> Result<Run> {
 async fn main() -> Result<()> {
     let mebibytes = std::env::args().nth(1).map_or(Ok(120), |text| text.parse::<u64>()).context("usage: large_state [MIB]")?;
     let empty = run(0, Duration::from_secs(15)).await?;
-    let large = run(mebibytes, Duration::from_secs(50)).await?;
+    let large = run(mebibytes, Duration::from_secs(100)).await?;
     let low_rate = large.low_rate.microseconds_per_command / empty.low_rate.microseconds_per_command;
     let full_rate = large.full_rate.microseconds_per_command / empty.full_rate.microseconds_per_command;
     println!("CPU time, times that on the empty state: {low_rate:.2} at ten a second, {full_rate:.2} at the full rate");
