@@ -36,6 +36,7 @@ mod low_disks;
 mod memory_disk;
 mod nat;
 mod network;
+mod node_kind;
 mod non_voter_requests;
 mod problems;
 mod public_outages;

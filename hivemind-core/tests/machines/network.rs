@@ -15,11 +15,9 @@ use hivemind_core::machine::{
     ClusterBootstrap, Destination, Effect, HaltReason, Input, InputAnswer, Machine, MachineInput, Phase, RecoveryError, Reply, Startup,
 };
 use hivemind_core::regions::Region;
-use hivemind_core::role::{InstalledRole, Role, RoleSpec};
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::Write;
 use hivemind_core::time::{Now, Time, Timestamp};
-use hivemind_core::view::View;
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::Event;
@@ -31,6 +29,7 @@ pub(crate) use hivemind_types::testing::fixture::{FakeKeys, kind, role as spec};
 
 use super::content::{Content, KeySet};
 use super::memory_disk::Disk;
+pub(crate) use super::node_kind::NodeKind;
 use super::script_output;
 
 pub(crate) const CLUSTER: ClusterId = ClusterId(0xC1);
@@ -48,95 +47,6 @@ pub(crate) fn keys_of(name: &str) -> FakeKeys {
 
 pub(crate) fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
-}
-
-/// A role that publishes the kind `host`.
-struct Host;
-
-impl Role for Host {
-    type Desired = ();
-
-    fn spec(&self) -> RoleSpec {
-        spec("host", &["host"], &[])
-    }
-
-    fn desired(&self, _: &View) {}
-}
-
-/// The role of a node that takes part in the region `eu`.
-struct RegionHost;
-
-impl Role for RegionHost {
-    type Desired = ();
-
-    fn spec(&self) -> RoleSpec {
-        spec("region-eu", &[], &[])
-    }
-
-    fn desired(&self, _: &View) {}
-}
-
-/// A role that subscribes to the kind `host`, and maps each host to the version of its config.
-struct Subscriber;
-
-impl Role for Subscriber {
-    type Desired = BTreeMap<NodeName, Seq>;
-
-    fn spec(&self) -> RoleSpec {
-        spec("subscriber", &[], &["host"])
-    }
-
-    fn desired(&self, view: &View) -> Self::Desired {
-        view.hosts().map(|(member, config)| (member.name.clone(), config.config.seq)).collect()
-    }
-}
-
-/// The section body at which [`PanickingRole`] panics.
-pub(crate) const POISON: &str = "poison";
-
-/// Does the same as [`Subscriber`], but panics at a config with [`POISON`].
-struct PanickingRole;
-
-impl Role for PanickingRole {
-    type Desired = BTreeMap<NodeName, Seq>;
-
-    fn spec(&self) -> RoleSpec {
-        spec("panicking", &[], &["host"])
-    }
-
-    fn desired(&self, view: &View) -> Self::Desired {
-        let versions = view.hosts().map(|(member, config)| {
-            assert!(config.config.sections.iter().all(|section| section.body != POISON), "{}", member.name);
-            (member.name.clone(), config.config.seq)
-        });
-        versions.collect()
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NodeKind {
-    Voter,
-    /// A voter that publishes sections too.
-    VotingHost,
-    Host,
-    Subscriber,
-    /// Takes part in the region `eu`.
-    RegionHost,
-    /// A voter that also takes part in the region `eu`.
-    RegionVoter,
-    /// Has two roles: [`PanickingRole`], then [`Subscriber`].
-    PanickingRole,
-}
-
-impl NodeKind {
-    pub(crate) fn named(name: &str) -> NodeKind {
-        match name {
-            "voter" => NodeKind::Voter,
-            "host" => NodeKind::Host,
-            "subscriber" => NodeKind::Subscriber,
-            other => panic!("unknown kind of node: {other}"),
-        }
-    }
 }
 
 pub(crate) struct TestNode {
@@ -443,13 +353,7 @@ impl Network {
         if runs_program && matches!(node.node_kind, NodeKind::RegionHost | NodeKind::RegionVoter | NodeKind::VotingHost) {
             groups.push(KeySet::installed());
         }
-        let roles = match node.node_kind {
-            NodeKind::Voter => vec![],
-            NodeKind::Host | NodeKind::VotingHost => vec![InstalledRole::new(Host)],
-            NodeKind::Subscriber => vec![InstalledRole::new(Subscriber)],
-            NodeKind::RegionHost | NodeKind::RegionVoter => vec![InstalledRole::new(RegionHost)],
-            NodeKind::PanickingRole => vec![InstalledRole::new(PanickingRole), InstalledRole::new(Subscriber)],
-        };
+        let roles = node.node_kind.roles();
         // A copy of a node has the same name, followed by a hyphen and a suffix.
         let own_name = name.split('-').next().expect("a split has a first part");
         let seed = hash(&[name.as_bytes(), &node.starts.to_be_bytes()]).prefix();

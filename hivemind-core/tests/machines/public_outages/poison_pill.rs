@@ -13,7 +13,8 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::machine::Phase;
 use hivemind_core::role::RoleStatus;
 
-use super::super::network::{Network, NodeKind, POISON};
+use super::super::network::{Network, NodeKind};
+use super::super::node_kind::POISON;
 use super::{cluster, seconds};
 
 /// The two roles of `f1`: the first one panics at [`POISON`].
