@@ -407,7 +407,8 @@ impl GroupId {
 
     /// A number that grows with each region: 1 for the first one of a cluster, and 0 for other groups. It leaves room for 2,048 regions in each generation.
     pub fn region_number(self) -> u64 {
-        let (generation, counter) = (self.0 >> Self::COUNTER_BITS, self.0 & (Self::STATE_MACHINE_BIT - 1));
+        let generation = self.0 >> Self::COUNTER_BITS;
+        let counter = self.0 & (Self::STATE_MACHINE_BIT - 1);
         generation.checked_sub(1).map_or(0, |earlier| u64::from(earlier) * 2_048 + u64::from(counter))
     }
 

@@ -91,7 +91,8 @@ route_query! {
 
 /// Acquires or renews the lease.
 async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, ApiError> {
-    let (registry, service) = (leases(request)?, lock_name(request)?);
+    let registry = leases(request)?;
+    let service = lock_name(request)?;
     let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
     let host = EntryName::new(&host).map_err(bad_body)?;
     let lifetime = query.lifetime.max(MIN_LIFETIME);
