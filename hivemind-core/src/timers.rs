@@ -138,6 +138,14 @@ impl Timers {
         self.next += 1;
     }
 
+    /// Removes one timer that was set for this time. A worker cannot reach the timers of the machine, so the timer may still fire.
+    pub(crate) fn cancel(&mut self, at: Time, timer: Timer) {
+        let found = self.entries.range((at, 0)..=(at, u64::MAX)).find(|(_, set)| **set == timer);
+        if let Some((&key, _)) = found {
+            self.entries.remove(&key);
+        }
+    }
+
     /// Takes over the timers of `other`.
     pub(crate) fn append(&mut self, other: &mut Timers) {
         std::mem::take(&mut other.entries).into_iter().for_each(|((at, _), timer)| self.set(at, timer));

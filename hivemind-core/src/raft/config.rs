@@ -1,6 +1,6 @@
 //! The configuration of raft-rs.
 
-use raft::{Config, ReadOnlyOption};
+use raft::Config;
 
 use super::flow_control::{MAX_INFLIGHT, MAX_MESSAGE_BYTES};
 use crate::ids::{GroupId, NodeId};
@@ -36,7 +36,6 @@ pub(super) fn config(node: NodeId, settings: &Settings, applied_index: u64) -> C
         max_inflight_msgs: MAX_INFLIGHT,
         check_quorum: true,
         pre_vote: true,
-        read_only_option: ReadOnlyOption::Safe,
         max_uncommitted_size: MAX_UNCOMMITTED_BYTES,
         max_committed_size_per_ready: MAX_APPLY_BYTES,
         ..Config::default()

@@ -11,7 +11,7 @@ use crate::ids::NodeId;
 
 /// The maximum term and index. It prevents overflows.
 const MAX_NUMBER: u64 = 1 << 60;
-/// The maximum size of a message context: the two ids of a read, at most 54 bytes, or `CampaignTransfer`.
+/// The maximum size of a message context. The largest one is from a leader of version 0.1.2: two ids for a read, at most 54 bytes.
 const MAX_CONTEXT: usize = 64;
 
 /// The state of the receiving node that the checks need.
@@ -117,7 +117,7 @@ fn check(from: NodeId, message: &Message, receiver: &Receiver) -> Result<(), &'s
             Err("an acknowledgement of an unknown entry")
         }
         MessageType::MsgAppendResponse | MessageType::MsgHeartbeatResponse => Ok(()),
-        MessageType::MsgHeartbeat => Ok(()),
+        MessageType::MsgHeartbeat | MessageType::MsgReadIndex => Ok(()),
         // A node with an empty log may have lost entries that it acknowledged, so it does not vote before it has a
         // snapshot. Besides, raft-rs would answer with term zero, on which it panics.
         MessageType::MsgRequestVote | MessageType::MsgRequestPreVote if receiver.last_index == 0 => {

@@ -54,7 +54,7 @@ impl<S: StateMachine> RaftGroup<S> {
             GroupMessage::Raft(bytes) => self.handle_raft(from, &bytes, ctx),
             GroupMessage::Forward(proposal) => self.handle_forward(from, proposal, ctx),
             GroupMessage::Outcome { id, outcome } => self.handle_outcome(from, id, outcome, ctx),
-            GroupMessage::ReadIndex { id } => self.handle_read_index(from, id, ctx),
+            GroupMessage::ReadIndex { id } => self.handle_read_index(from, id, None, ctx),
             GroupMessage::ReadIndexResponse { id, index, raft_index } => {
                 self.handle_read_index_response(from, id, (index, raft_index), ctx)
             }
@@ -92,6 +92,7 @@ impl<S: StateMachine> RaftGroup<S> {
         match stepped {
             StepResult::Handled => self.contacts.record(from, self.raft.leader(), ctx.now.time),
             StepResult::Ignored => {}
+            StepResult::Read(message) => self.handle_read_message(from, message, ctx)?,
             StepResult::EntriesForgotten | StepResult::OtherHistory if ctx.settings.has_bug(InjectedBug::ForgetfulVoterStays) => {}
             StepResult::EntriesForgotten => self.outputs.push_back(GroupOutput::EntriesForgotten),
             StepResult::OtherHistory => self.outputs.push_back(GroupOutput::OtherHistory),

@@ -63,6 +63,7 @@ mod proposals;
 mod raft_log;
 mod raft_node;
 mod read_index;
+mod read_quorum;
 mod ready;
 mod record_transfer;
 mod recovery;

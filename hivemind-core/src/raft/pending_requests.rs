@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::pending_timer::PendingTimer;
+use super::read_quorum::ReadQuorum;
 use crate::ids::{BootNonce, NodeId, ProposalId};
 use crate::time::Time;
 
@@ -39,6 +40,7 @@ pub(super) struct PendingRequests {
     confirmed: VecDeque<(u64, ProposalId)>,
     /// Reads of other nodes, if this node is the leader.
     pub(super) remote_reads: BTreeMap<ProposalId, PendingRead>,
+    pub(super) read_quorum: ReadQuorum,
     pub(super) timer: PendingTimer,
     next_internal_counter: u64,
 }

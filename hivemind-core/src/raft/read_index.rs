@@ -2,17 +2,21 @@
 //! leader. It answers after it has applied all entries that were committed when the read arrived.
 //!
 //! A read is *pending* until the quorum has answered, then *confirmed* with a Raft index, and *readable* when that index is applied.
-//! Only heartbeats that left after its arrival confirm it. So no later leader had committed anything when the read began.
+//! Each voter of that quorum was still in the leader's term after the read had begun. So no later leader had committed anything by then.
+//! A follower proves that with its answer to a later heartbeat, or with the term in its own request (`read_quorum`).
 
 use super::output::GroupOutput;
 use super::pending_requests::PendingRead;
 use super::proposals::REQUEST_SHARE;
+use super::raft_node::ReadMessage;
+use super::read_quorum::{PATIENCE, UnconfirmedRead};
 use super::{RaftGroup, StateMachine};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
+use crate::timers::Timer;
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Requests the event index for a linearizable read. The answer follows once as [`GroupOutput::ReadIndex`]. A
@@ -32,29 +36,95 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         self.pending.reads.insert(id, PendingRead { deadline, retry_at: ctx.now.time });
-        self.send_read_request(id, ctx);
+        self.send_read_request(id, None, ctx);
     }
 
-    fn send_read_request(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
-        // raft-rs silently drops reads until the leader has committed an entry in its term. The timer tries again.
-        let is_too_early = if self.raft.is_leader() { !self.raft.is_established() } else { self.raft.leader().is_none() };
-        let ticks = if is_too_early { 0 } else { u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX) };
-        let retry_at = ctx.now.time + ctx.settings.raft.tick * ticks;
+    fn send_read_request(&mut self, id: ProposalId, witness: Option<NodeId>, ctx: &mut Context<'_>) {
+        // The next leader, or the timer, starts another attempt.
+        let Some(leader) = self.raft.leader() else { return };
         let Some(read) = self.pending.reads.get_mut(&id).or_else(|| self.pending.remote_reads.get_mut(&id)) else { return };
-        read.retry_at = retry_at;
-        if is_too_early {
+        read.retry_at = ctx.now.time + ctx.settings.raft.tick * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
+        if self.raft.is_leader() {
+            return self.start_round(id, witness, ctx);
+        }
+        // Version 0.1.2 refuses a request with a term.
+        let witnessed = if self.has_digests && id.node == self.node { self.raft.witnessed_request(leader, id) } else { None };
+        self.send(leader, Channel::Ordered, witnessed.map_or(GroupMessage::ReadIndex { id }, GroupMessage::Raft), ctx);
+    }
+
+    /// As the leader, asks the followers that a read needs beside its witness.
+    fn start_round(&mut self, id: ProposalId, mut witness: Option<NodeId>, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        let voters = self.raft.other_voters();
+        if ctx.settings.has_bug(InjectedBug::AssumedWitness) {
+            witness = witness.or(voters.iter().copied().min());
+        }
+        // A new leader does not know yet which of its entries are committed, but it has them all.
+        let raft_index = if self.raft.is_established() { self.raft.commit_index() } else { self.raft.last_index() };
+        let round = self.next_internal_id(ctx).counter;
+        let quorum = self.pending.read_quorum.of_term(self.raft.term());
+        quorum.add(UnconfirmedRead { id, round, raft_index }, witness);
+        let asked = quorum.choose(&voters, witness, |nodes| self.raft.is_quorum_with(nodes), now);
+        if asked.is_empty() {
             return;
         }
-        if self.raft.is_leader() {
-            let call = if ctx.settings.has_bug(InjectedBug::RepeatedReadContext) { id } else { self.next_internal_id(ctx) };
-            self.raft.read_index(id, call);
-        } else if let Some(leader) = self.raft.leader() {
-            self.send(leader, Channel::Ordered, GroupMessage::ReadIndex { id }, ctx);
+        if asked.len() < voters.len() && quorum.late_at.is_none() {
+            quorum.late_at = Some(now + PATIENCE);
+            ctx.set_timer(PATIENCE, Timer::RaftRequests { group: self.id });
+        }
+        self.send_last_round(&asked, &voters, ctx);
+    }
+
+    fn send_last_round(&mut self, asked: &[NodeId], voters: &[NodeId], ctx: &mut Context<'_>) {
+        self.pending.read_quorum.on_sent(asked, voters, ctx.now.time);
+        let round = self.pending.read_quorum.last_round();
+        for &voter in asked {
+            self.send(voter, Channel::Ordered, GroupMessage::Raft(self.raft.confirmation_request(voter, round)), ctx);
+        }
+    }
+
+    /// As the leader, confirms the reads that have their quorum. Asks all voters if the chosen ones are late.
+    fn confirm_reads(&mut self, ctx: &mut Context<'_>) {
+        let quorum = self.pending.read_quorum.of_term(self.raft.term());
+        // Before its first commit, a leader may not know the current voters.
+        if quorum.is_idle() || !self.raft.is_established() {
+            return;
+        }
+        let confirmed = quorum.take_confirmed(|nodes| self.raft.is_quorum_with(nodes));
+        if quorum.is_idle() {
+            // Otherwise, each lone read would wake the node once more.
+            if let Some(late_at) = quorum.late_at.take() {
+                ctx.timers.cancel(late_at, Timer::RaftRequests { group: self.id });
+            }
+        } else if quorum.late_at.take_if(|late_at| *late_at <= ctx.now.time).is_some() {
+            let voters = self.raft.other_voters();
+            self.send_last_round(&voters, &voters, ctx);
+        }
+        for read in confirmed {
+            self.pending.confirm(read.id, read.raft_index);
+        }
+    }
+
+    pub(super) fn handle_read_message(&mut self, from: NodeId, message: ReadMessage, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+        match message {
+            ReadMessage::Request { id, is_witness } => self.handle_read_index(from, id, is_witness.then_some(from), ctx),
+            ReadMessage::Confirmation { round } => {
+                let quorum = self.pending.read_quorum.of_term(self.raft.term());
+                let round = if ctx.settings.has_bug(InjectedBug::RepeatedReadContext) { quorum.last_round() } else { round };
+                quorum.on_answer(from, round, ctx.now.time);
+                Ok(())
+            }
         }
     }
 
     /// Handles a read of another node. A voter that is not the leader forwards it once.
-    pub(super) fn handle_read_index(&mut self, from: NodeId, id: ProposalId, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+    pub(super) fn handle_read_index(
+        &mut self,
+        from: NodeId,
+        id: ProposalId,
+        witness: Option<NodeId>,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), &'static str> {
         let is_forwarded = id.node != from;
         if (is_forwarded && !self.is_in_group(from)) || id.node == self.node {
             return Err("a read in the name of another node");
@@ -65,7 +135,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.raft.is_leader() && self.pending.remote_reads.len() < max_reads && !exceeds_share {
             let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
             self.pending.remote_reads.insert(id, PendingRead { deadline, retry_at: ctx.now.time });
-            self.send_read_request(id, ctx);
+            self.send_read_request(id, witness, ctx);
             return Ok(());
         }
         match self.raft.leader().filter(|leader| !is_forwarded && *leader != from && *leader != self.node) {
@@ -105,6 +175,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Answers the confirmed reads whose index is applied.
     pub(super) fn answer_confirmed_reads(&mut self, ctx: &mut Context<'_>) {
+        self.confirm_reads(ctx);
         let Some(index) = self.state.as_ref().map(StateMachine::position) else { return };
         let raft_index = self.raft.applied_index();
         for id in self.pending.take_readable(raft_index) {
@@ -140,7 +211,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.pending.remote_reads.retain(|_, read| read.deadline > now);
         let remote_reads = self.pending.remote_reads.iter().filter(|(id, read)| read.retry_at <= now && !self.pending.is_confirmed(**id));
         for id in remote_reads.map(|(&id, _)| id).collect::<Vec<_>>() {
-            self.send_read_request(id, ctx);
+            self.send_read_request(id, None, ctx);
         }
         let reads: Vec<(ProposalId, PendingRead)> = self.pending.reads.iter().map(|(&id, &read)| (id, read)).collect();
         for (id, read) in reads {
@@ -148,7 +219,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 self.pending.reads.remove(&id);
                 self.outputs.push_back(GroupOutput::ReadIndex { id, index: None });
             } else if read.retry_at <= now {
-                self.send_read_request(id, ctx);
+                self.send_read_request(id, None, ctx);
             }
         }
     }

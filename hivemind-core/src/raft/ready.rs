@@ -25,9 +25,6 @@ impl<S: StateMachine> RaftGroup<S> {
         if let Some((number, writes)) = ready.persist {
             self.persist(number, writes);
         }
-        for (id, raft_index) in ready.reads {
-            self.pending.confirm(id, raft_index);
-        }
         // raft-rs already has the configuration of the snapshot, so no earlier entry may change it.
         if ready.has_snapshot {
             self.backlog.entries.clear();

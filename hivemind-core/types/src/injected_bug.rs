@@ -75,8 +75,10 @@ pub enum InjectedBug {
     SilentVoterStays,
     /// A node that is not a voter sends a read to one voter only, even if that voter does not answer.
     ReadsNotRetried,
-    /// S7: the leader confirms a repeated read with the same context, so a late heartbeat response confirms later reads.
+    /// S7: the leader does not tell its rounds apart, so a late heartbeat response confirms later reads.
     RepeatedReadContext,
+    /// S7: the leader counts a follower for a read that this follower has not sent.
+    AssumedWitness,
     /// An append message contains more entries than a frame can carry.
     UnboundedAppends,
     /// S12: files of records are deleted although the snapshot on disk still names them.

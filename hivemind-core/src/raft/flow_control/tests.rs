@@ -120,8 +120,7 @@ impl Group {
 
     /// The slow follower answers a heartbeat, but no append message.
     fn exchange_heartbeats(&mut self) {
-        let (read, call) = (self.next_id(), self.next_id());
-        self.leader().read_index(read, call);
+        self.leader().send_heartbeats();
         self.release(|message| matches!(message.get_msg_type(), MessageType::MsgHeartbeat | MessageType::MsgHeartbeatResponse));
     }
 

@@ -10,6 +10,7 @@
 //! counts its own copy only when that is durable.
 
 mod lost_entries;
+mod reads;
 mod snapshots;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -22,6 +23,7 @@ use raft::eraftpb::{Entry, EntryType, HardState, Message, MessageType, Snapshot}
 use raft::{RawNode, SnapshotStatus, StateRole};
 use slog::{Discard, Logger, o};
 
+pub(super) use self::reads::ReadMessage;
 pub(super) use self::snapshots::{ChunkError, Offer, Received};
 use super::configuration::VotingChange;
 use super::flow_control::BulkAppends;
@@ -76,8 +78,6 @@ pub(super) struct Ready {
     pub(super) committed: Vec<(u64, EntryContent)>,
     /// Whether a snapshot from the leader replaces the log.
     pub(super) has_snapshot: bool,
-    /// Confirmed reads, each with the Raft index that must be applied before the answer.
-    pub(super) reads: Vec<(ProposalId, u64)>,
 }
 
 /// The work that was waiting for durable writes.
@@ -110,6 +110,8 @@ pub(super) enum StepResult {
     EntriesForgotten,
     /// It proves that the leader lacks entries that this node has committed.
     OtherHistory,
+    /// It concerns only reads, so raft-rs has not seen it.
+    Read(ReadMessage),
 }
 
 /// The Raft protocol state of one node.
@@ -403,6 +405,9 @@ impl<S: StateMachine> RaftNode<S> {
             is_writing: self.is_writing_log(),
         };
         let message = message_validation::read(from, bytes, &receiver)?;
+        if let Some(read) = self.as_read_message(&message)? {
+            return Ok(StepResult::Read(read));
+        }
         if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index) {
             return Ok(StepResult::EntriesForgotten);
         }
@@ -519,15 +524,6 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.transfer_leader(to.as_u64());
     }
 
-    /// Requests confirmation for a linearizable read. Only works on the leader.
-    ///
-    /// `call` must be new for each call, also if the read is repeated. raft-rs matches heartbeat responses by their context, and
-    /// confirms all reads that it got before. With a context that was used before, a late response would confirm a later read.
-    pub(super) fn read_index(&mut self, read: ProposalId, call: ProposalId) {
-        debug_assert!(self.is_established(), "only an established leader knows the commit index");
-        self.raft.read_index(codec::encode(&(read, call)));
-    }
-
     /// Tells raft-rs that messages to a node may be lost, so that it sends them again.
     pub(super) fn report_unreachable(&mut self, node: NodeId) {
         if !self.is_leader() {
@@ -556,7 +552,6 @@ impl<S: StateMachine> RaftNode<S> {
         let mut ready = self.raft.ready();
         let mut work = Ready {
             committed: ready.take_committed_entries().into_iter().map(log_entry::decode).collect(),
-            reads: ready.take_read_states().into_iter().filter_map(|read| Some((read_id(&read.request_ctx)?, read.index))).collect(),
             has_snapshot: !ready.snapshot().is_empty(),
             ..Ready::default()
         };
@@ -690,8 +685,4 @@ impl<S: StateMachine> RaftNode<S> {
         }
         outgoing
     }
-}
-
-fn read_id(context: &[u8]) -> Option<ProposalId> {
-    codec::decode::<(ProposalId, ProposalId), 64>(context).ok().map(|(read, _call)| read)
 }

@@ -261,6 +261,7 @@ bugs! {
     a_report_about_equal_copies_is_found: OtherEffectsCompared => S18;
     an_accepted_frame_from_a_stale_epoch_is_found: AcceptedStaleEpoch => S6;
     a_stale_linearizable_read_is_found: StaleRead => S7;
+    a_witness_that_has_not_sent_the_read_is_found: AssumedWitness => S7;
     an_acknowledgment_before_the_write_is_durable_is_found: EarlyAcknowledgment => S8;
     missing_config_repair_is_found: ConfigsNotRepaired => L1;
     an_eviction_after_a_single_report_is_found: SingleReporterSuffices => L2;
