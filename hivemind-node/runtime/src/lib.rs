@@ -51,7 +51,14 @@ pub use state_machine::{Replicated, StateMachine, StateMachineError, StateMachin
 pub mod internal {
     pub use crate::backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
     pub use crate::backup::sealed_text::MIN_PASSPHRASE;
+    pub use crate::driver::ProtocolRuntime;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
+
+    /// Like [`NodeBuilder::protocol_runtime`](crate::NodeBuilder::protocol_runtime), and the runtime's thread also does short work of regions.
+    pub fn with_protocol_runtime(mut builder: crate::NodeBuilder, runtime: &ProtocolRuntime) -> crate::NodeBuilder {
+        builder.errands = Some(std::sync::Arc::clone(&runtime.errands));
+        builder.protocol_runtime(runtime.handle.clone())
+    }
 
     /// The member that a node was at the end of its last run. Its first view may be newer.
     pub fn stored_member(node: &crate::Node) -> Option<&hivemind_core::wire::member_info::MemberInfo> {

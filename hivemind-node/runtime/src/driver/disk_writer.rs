@@ -1,5 +1,6 @@
 //! Writes batches to disk, several per call, and reports when they are durable. Each [`Lane`] has a thread, so that the control plane does not
-//! wait for the writes of regions. The second one starts with its first batch.
+//! wait for the writes of regions. The second one starts with its first batch. While the disk is idle, a batch of regions can be an
+//! [errand](super::protocol_runtime) instead.
 //!
 //! A write to a failing disk may never return, and its thread cannot be stopped. So each write has a timeout. After it, the node stops
 //! without waiting for the thread, which ends with the process.
@@ -8,18 +9,20 @@ use std::collections::VecDeque;
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use hivemind_core::ids::WriteId;
 use hivemind_core::machine::MachineInput;
-use hivemind_core::storage::{Lane, WRITE_TIMEOUT, Write};
+use hivemind_core::storage::{Lane, RaftWrite, WRITE_TIMEOUT, Write};
 use hivemind_storage::{GroupLogs, Storage, Written};
 use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::alarm::Alarm;
+use super::errand_budget::{ErrandBudget, UsualTime};
+use super::protocol_runtime::{Errand, Errands};
 use crate::measurements::Measurements;
 
 /// Batches that may wait for the disk. If the queue is full, the state machine waits.
@@ -71,7 +74,7 @@ enum GroupsThread {
     /// The first thread writes all batches.
     Absent,
     Unstarted(WriteFn),
-    Started(mpsc::Sender<Step>),
+    Started(DiskThread),
 }
 
 /// The disk thread panicked: a bug. Nothing more is written.
@@ -84,6 +87,11 @@ pub(super) struct DiskWriter {
     groups: GroupsThread,
     /// [`Lane::Groups`] or [`Lane::Both`], whichever had a batch last.
     last_shared: Lane,
+    errands: Option<Arc<Errands>>,
+    /// See [`LoneBatch::done`]. The thread of [`Lane::Groups`] must wait for it before its next step.
+    last_errand: Option<oneshot::Receiver<()>>,
+    /// Whether a [`Step::Reopen`] has had no result yet.
+    is_reopening: bool,
     /// The last batch that was queued.
     last_write: WriteId,
     /// See [`Storage::needed_format`].
@@ -127,7 +135,7 @@ impl DiskWriter {
         let (detach, detached) = oneshot::channel();
         let running = Arc::new(running);
         let shared = (results_in.downgrade(), Arc::downgrade(&running));
-        let steps = DiskThread::start(boxed(write), results_in, Arc::clone(&abandoned), running);
+        let steps = DiskThread::start(boxed(write), results_in, Arc::clone(&abandoned), running).steps;
         // Not supervised: if the thread ends, the driver stops the node.
         tasks.spawn(async move {
             let hangs = async {
@@ -145,6 +153,9 @@ impl DiskWriter {
             steps,
             groups: GroupsThread::Absent,
             last_shared: Lane::Both,
+            errands: None,
+            last_errand: None,
+            is_reopening: false,
             last_write: WriteId(0),
             needed_format: Arc::default(),
             format: 1,
@@ -159,19 +170,37 @@ impl DiskWriter {
         }
     }
 
+    pub(super) fn with_errands(self, errands: Option<Arc<Errands>>) -> Self {
+        DiskWriter { errands, ..self }
+    }
+
     /// Queues a batch. Waits while the queue is full, up to the timeout.
-    pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>) {
+    pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>, budget: &mut ErrandBudget) {
+        let is_alone = self.is_idle() && !self.is_reopening && self.last_shared == Lane::Groups;
         self.in_flight.push_back((write_id, Instant::now()));
         let needed = self.needed_format.load(Ordering::Acquire);
         let raises_format = needed > self.format;
         self.format = self.format.max(needed);
         let lane = if raises_format || matches!(self.groups, GroupsThread::Absent) { Lane::Both } else { Lane::of(&writes) };
         self.last_write = write_id;
-        self.send_in_order(lane, Step::Write(Batch { write_id, writes })).await;
+        let only_appends = writes.iter().all(|write| matches!(write, Write::Raft { write: RaftWrite::Append { .. }, .. }));
+        let batch = Batch { write_id, writes };
+        if is_alone
+            && only_appends
+            && let (Lane::Groups, GroupsThread::Started(thread), Some(errands)) = (lane, &self.groups, &self.errands)
+            && let Some(disk) = thread.disk.upgrade()
+            && budget.take(&disk.write_time)
+        {
+            let (done, wait) = oneshot::channel();
+            self.last_errand = Some(wait);
+            return errands.add(Box::new(LoneBatch { batch, disk, thread: thread.steps.clone(), done }));
+        }
+        self.send_in_order(lane, Step::Write(batch)).await;
     }
 
     /// Opens the logs again after all queued writes to them. The result is a [`MachineInput::GroupLogsReopened`].
     pub(super) async fn reopen(&mut self, logs: GroupLogs) {
+        self.is_reopening = true;
         self.send_in_order(Lane::Groups, Step::Reopen { logs, after: self.last_write }).await;
     }
 
@@ -181,6 +210,9 @@ impl DiskWriter {
     }
 
     async fn send_in_order(&mut self, lane: Lane, step: Step) {
+        if lane != Lane::Control {
+            self.follow_errand().await;
+        }
         if lane != Lane::Control && lane != self.last_shared {
             let (signal, wait) = oneshot::channel();
             let earlier = std::mem::replace(&mut self.last_shared, lane);
@@ -188,6 +220,18 @@ impl DiskWriter {
             self.send(lane, Step::Wait(wait)).await;
         }
         self.send(lane, step).await;
+    }
+
+    /// Makes sure that no later step passes the last errand, or follows one that has failed.
+    async fn follow_errand(&mut self) {
+        let (Some(done), Some(errands)) = (self.last_errand.take(), &self.errands) else { return };
+        // It is empty until the errand has succeeded or is handed over. In the second case, both batches can share a sync.
+        if done.is_empty() {
+            errands.hand_over_waiting();
+        }
+        if done.is_empty() {
+            self.send(Lane::Groups, Step::Wait(done)).await;
+        }
     }
 
     /// If a thread has ended, it has sent an error first. The node stops on that error.
@@ -200,7 +244,7 @@ impl DiskWriter {
                 self.groups = GroupsThread::Started(DiskThread::start(write, results, Arc::clone(&self.abandoned), running));
             }
         }
-        let steps = if let (Lane::Groups, GroupsThread::Started(steps)) = (lane, &self.groups) { steps } else { &self.steps };
+        let steps = if let (Lane::Groups, GroupsThread::Started(thread)) = (lane, &self.groups) { &thread.steps } else { &self.steps };
         if !self.lost_batch
             && let Err(mpsc::error::TrySendError::Full(step)) = steps.try_send(step)
         {
@@ -236,6 +280,9 @@ impl DiskWriter {
             }
             self.in_flight.retain(|(waiting, _)| waiting != write_id);
         }
+        if matches!(result, Some(Ok(MachineInput::GroupLogsReopened { .. }))) {
+            self.is_reopening = false;
+        }
         // If the thread ended without a result, nothing more is written either.
         result.unwrap_or_else(|| Err(DiskThreadPanic("the disk thread ended".to_owned())))
     }
@@ -265,11 +312,37 @@ fn boxed<E: Display>(mut write: impl FnMut(&[Write]) -> Result<Written, E> + Sen
     Box::new(move |writes| write(writes).map_err(|error| error.to_string()))
 }
 
+/// A batch of [`Lane::Groups`] with no other step before it.
+struct LoneBatch {
+    batch: Batch,
+    disk: Arc<Disk>,
+    thread: mpsc::Sender<Step>,
+    /// Tells that later steps may follow.
+    done: oneshot::Sender<()>,
+}
+
+impl Errand for LoneBatch {
+    fn run(self: Box<Self>) {
+        let LoneBatch { batch, disk, done, .. } = *self;
+        disk.report_panic(|| {
+            if disk.write(&mut vec![batch]) {
+                let _ = done.send(());
+            }
+        });
+    }
+
+    fn hand_over(self: Box<Self>) {
+        // The queue is empty, so this fails only if the thread has ended.
+        if self.thread.try_send(Step::Write(self.batch)).is_ok() {
+            let _ = self.done.send(());
+        }
+    }
+}
+
+/// The thread ends after this is dropped.
 struct DiskThread {
-    write: WriteFn,
-    queue: mpsc::Receiver<Step>,
-    results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
-    abandoned: Arc<AtomicBool>,
+    steps: mpsc::Sender<Step>,
+    disk: Weak<Disk>,
 }
 
 impl DiskThread {
@@ -278,26 +351,39 @@ impl DiskThread {
         results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
         abandoned: Arc<AtomicBool>,
         running: Arc<oneshot::Sender<()>>,
-    ) -> mpsc::Sender<Step> {
-        let (steps, queue) = mpsc::channel(QUEUE_CAPACITY);
-        let thread = DiskThread { write, queue, results, abandoned };
+    ) -> Self {
+        let (steps, mut queue) = mpsc::channel(QUEUE_CAPACITY);
+        let disk = Arc::new(Disk { write: Mutex::new(write), write_time: UsualTime::default(), results, abandoned, _running: running });
+        let thread = DiskThread { steps, disk: Arc::downgrade(&disk) };
         tokio::task::spawn_blocking(move || {
-            // Dropped last, after everything that the thread owns.
-            let _running = running;
-            thread.run();
+            disk.report_panic(|| disk.write_all(&mut queue));
+            // Its steps may have the data folder open, so they must go before the disk.
+            drop(queue);
         });
-        steps
+        thread
     }
+}
 
-    fn run(mut self) {
-        if let Err(payload) = catch_unwind(AssertUnwindSafe(|| self.write_all())) {
+/// What the thread of a lane shares with its errands.
+struct Disk {
+    write: Mutex<WriteFn>,
+    write_time: UsualTime,
+    results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
+    abandoned: Arc<AtomicBool>,
+    /// Dropped last.
+    _running: Arc<oneshot::Sender<()>>,
+}
+
+impl Disk {
+    fn report_panic(&self, work: impl FnOnce()) {
+        if let Err(payload) = catch_unwind(AssertUnwindSafe(work)) {
             self.send(Err(DiskThreadPanic(format!("the disk thread: {}", panic_text(payload.as_ref())))));
         }
     }
 
-    fn write_all(&mut self) {
+    fn write_all(&self, queue: &mut mpsc::Receiver<Step>) {
         let (mut steps, mut group) = (Vec::new(), Vec::new());
-        while self.queue.blocking_recv_many(&mut steps, MAX_GROUP) > 0 {
+        while queue.blocking_recv_many(&mut steps, MAX_GROUP) > 0 {
             let take = |step| match step {
                 Step::Write(batch) => {
                     group.push(batch);
@@ -316,7 +402,7 @@ impl DiskThread {
     }
 
     /// Writes a group with one call. Returns false if nothing more may be written.
-    fn write(&mut self, group: &mut Vec<Batch>) -> bool {
+    fn write(&self, group: &mut Vec<Batch>) -> bool {
         if self.abandoned.load(Ordering::Relaxed) || group.is_empty() {
             return !self.abandoned.load(Ordering::Relaxed);
         }
@@ -326,7 +412,8 @@ impl DiskThread {
             write_ids.push((batch.write_id, batch.writes.iter().any(Write::is_of_group)));
             writes.extend(batch.writes);
         }
-        match (self.write)(&writes) {
+        let written = self.write_time.measure(|| self.write.lock().expect("nothing is written after a panic")(&writes));
+        match written {
             Ok(Written { groups_error }) => write_ids.into_iter().all(|(write_id, has_group_writes)| {
                 let error = groups_error.clone().filter(|_| has_group_writes);
                 self.send(Ok(match error {
@@ -351,8 +438,9 @@ impl DiskThread {
 mod tests {
     use bytes::Bytes;
     use hivemind_core::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, Seq};
-    use hivemind_core::storage::{Identity, RaftWrite};
+    use hivemind_core::storage::Identity;
 
+    use super::super::protocol_runtime::ProtocolRuntime;
     use super::*;
     use hivemind_pki::node_keys::Ed25519Keys;
 
@@ -381,9 +469,9 @@ mod tests {
         let tasks = TaskTracker::new();
         let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
         let mut disk = DiskWriter::start(storage, &Arc::default(), &tasks);
-        disk.write(WriteId(0), vec![Write::Identity(identity())]).await;
+        disk.write(WriteId(0), vec![Write::Identity(identity())], &mut ErrandBudget::default()).await;
         for number in 1..200 {
-            disk.write(WriteId(number), vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])]).await;
+            disk.write(WriteId(number), vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])], &mut ErrandBudget::default()).await;
         }
         for number in 0..200 {
             assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)));
@@ -401,7 +489,12 @@ mod tests {
         let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
         let mut disk = DiskWriter::start(storage, &Arc::default(), &tasks);
         // Storage refuses Raft writes before the node has an identity.
-        disk.write(WriteId(7), vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }]).await;
+        disk.write(
+            WriteId(7),
+            vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }],
+            &mut ErrandBudget::default(),
+        )
+        .await;
         assert!(matches!(disk.next_result().await, Ok(MachineInput::StoreFailed { write_id: WriteId(7), .. })));
         tasks.wait_until_empty().await;
     }
@@ -421,8 +514,8 @@ mod tests {
     async fn a_write_to_a_hanging_disk_times_out_and_the_thread_is_not_awaited() {
         let tasks = TaskTracker::new();
         let (mut disk, release) = hanging_disk(&tasks);
-        disk.write(WriteId(1), Vec::new()).await;
-        disk.write(WriteId(2), Vec::new()).await;
+        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default()).await;
+        disk.write(WriteId(2), Vec::new(), &mut ErrandBudget::default()).await;
         let time = async {
             for time in [WRITE_TIMEOUT, SECOND_TIMEOUT] {
                 tokio::time::advance(time).await;
@@ -444,7 +537,7 @@ mod tests {
         let log = |group| Write::Raft { group, write: RaftWrite::Compact { below: 1 } };
         let writes = [log(GroupId(1)), log(GroupId::CONTROL), Write::Identity(identity()), log(GroupId(1))];
         for (number, write) in (1..).zip(writes) {
-            disk.write(WriteId(number), vec![write]).await;
+            disk.write(WriteId(number), vec![write], &mut ErrandBudget::default()).await;
         }
         assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id: WriteId(2) })));
         drop(release);
@@ -454,10 +547,51 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_lone_write_needs_no_other_thread_and_the_next_one_follows_only_if_it_succeeds() {
+        for succeeds in [true, false] {
+            let runtime = ProtocolRuntime::start().unwrap();
+            let tasks = TaskTracker::new();
+            let (results, held) = std::sync::mpsc::sync_channel(2);
+            let (begun, mut is_errand) = mpsc::channel(3);
+            let groups = GroupsThread::Unstarted(Box::new(move |_| {
+                begun.try_send(std::thread::current().name() == Some("protocol")).unwrap();
+                held.recv().unwrap()
+            }));
+            let control = DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
+            let mut disk = DiskWriter { groups, ..control }.with_errands(Some(Arc::clone(&runtime.errands)));
+            let append = async |disk: &mut DiskWriter, number: u64| {
+                let mut budget = ErrandBudget::default();
+                budget.renew(1, Instant::now());
+                let write = RaftWrite::Append { hard_state: None, entries: Vec::new() };
+                disk.write(WriteId(number), vec![Write::Raft { group: GroupId(1), write }], &mut budget).await;
+            };
+            results.send(Ok(Written::default())).unwrap();
+            append(&mut disk, 1).await;
+            disk.next_result().await.unwrap();
+            assert_eq!(is_errand.recv().await, Some(false), "the first batch starts the thread");
+
+            append(&mut disk, 2).await;
+            assert_eq!(is_errand.recv().await, Some(true));
+            append(&mut disk, 3).await;
+            if succeeds {
+                for number in [2, 3] {
+                    results.send(Ok(Written::default())).unwrap();
+                    assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)));
+                }
+                assert_eq!(is_errand.recv().await, Some(false));
+            } else {
+                results.send(Err("injected".to_owned())).unwrap();
+                assert!(matches!(disk.next_result().await, Ok(MachineInput::StoreFailed { write_id: WriteId(2), .. })));
+                assert_eq!(is_errand.recv().await, None);
+            }
+        }
+    }
+
+    #[tokio::test]
     async fn a_panic_of_the_disk_thread_is_reported() {
         let tasks = TaskTracker::new();
         let mut disk = DiskWriter::with_write_fn(|_: &[Write]| -> Result<Written, String> { panic!("injected panic") }, &tasks);
-        disk.write(WriteId(1), Vec::new()).await;
+        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default()).await;
         assert!(matches!(disk.next_result().await, Err(DiskThreadPanic(text)) if text == "the disk thread: injected panic"));
         tasks.wait_until_empty().await;
     }
@@ -467,8 +601,13 @@ mod tests {
         let tasks = TaskTracker::new();
         let write = |_: &[Write]| Ok::<_, String>(Written { groups_error: Some("injected".into()) });
         let mut disk = DiskWriter::with_write_fn(write, &tasks);
-        disk.write(WriteId(1), vec![Write::Raft { group: GroupId(1), write: RaftWrite::Compact { below: 1 } }]).await;
-        disk.write(WriteId(2), vec![Write::ClearCache]).await;
+        disk.write(
+            WriteId(1),
+            vec![Write::Raft { group: GroupId(1), write: RaftWrite::Compact { below: 1 } }],
+            &mut ErrandBudget::default(),
+        )
+        .await;
+        disk.write(WriteId(2), vec![Write::ClearCache], &mut ErrandBudget::default()).await;
         assert!(matches!(disk.next_result().await, Ok(MachineInput::GroupStoreFailed { write_id: WriteId(1), .. })));
         assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id: WriteId(2) })));
     }

@@ -4,11 +4,13 @@
 mod alarm;
 mod clock;
 mod disk_writer;
+mod errand_budget;
 mod job_threads;
 mod log_checker;
 mod log_reopener;
 mod outputs;
 mod peer_priority;
+mod protocol_runtime;
 mod report_log;
 mod requests;
 mod route_ages;
@@ -36,6 +38,8 @@ use tokio::time::Instant;
 
 pub use outputs::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus, ToExecutor};
+pub(crate) use protocol_runtime::Errands;
+pub use protocol_runtime::ProtocolRuntime;
 pub(crate) use requests::{MachineQuery, Request};
 
 use crate::measurements::Measurements;
@@ -43,6 +47,7 @@ use crate::problem_board::ProblemSubscriber;
 use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
+use errand_budget::ErrandBudget;
 use hivemind_storage::Storage;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
@@ -76,6 +81,7 @@ pub(crate) struct Driver {
     storage: Storage,
     measurements: Arc<Measurements>,
     workers: Arc<WorkerThreads>,
+    errands: Option<Arc<Errands>>,
     former_addresses: Vec<SocketAddr>,
     first_request: Option<Request>,
 }
@@ -100,14 +106,14 @@ pub(crate) enum DriverError {
 }
 
 impl Driver {
-    /// Creates the state machine. It does nothing before [`Driver::start`].
-    pub(crate) fn new(startup: Startup, storage: Storage) -> Result<Self, DriverError> {
+    /// Creates the state machine. It does nothing before [`Driver::start`]. Without `errands`, all work goes to its own thread.
+    pub(crate) fn new(startup: Startup, storage: Storage, errands: Option<Arc<Errands>>) -> Result<Self, DriverError> {
         let clock = Clock::starting_now();
         let node = startup.name.clone();
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
         let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
         machine.use_record_files(storage.files_for_machine());
-        let workers = Arc::new(WorkerThreads::new(storage.group_logs().as_ref()));
+        let workers = Arc::new(WorkerThreads::new(storage.group_logs().as_ref(), errands.clone()));
         machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
@@ -119,6 +125,7 @@ impl Driver {
             storage,
             measurements: Arc::default(),
             workers,
+            errands,
             former_addresses: Vec::new(),
             first_request: None,
         })
@@ -201,7 +208,8 @@ impl Driver {
             needed_format: self.storage.needed_format(),
             reopener: self.storage.group_logs().map(LogReopener::new),
             log_checker: LogChecker::new(self.storage.log_checks()),
-            disk: start_disk(self.storage, tasks),
+            disk: start_disk(self.storage, tasks).with_errands(self.errands),
+            errand_budget: ErrandBudget::default(),
             machine: self.machine,
             workers: self.workers,
             clock: self.clock,
@@ -233,6 +241,7 @@ struct DriverTask {
     reopener: Option<LogReopener>,
     log_checker: LogChecker,
     workers: Arc<WorkerThreads>,
+    errand_budget: ErrandBudget,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
     transport: Transport,
@@ -402,6 +411,7 @@ impl DriverTask {
             }
         }
         let mut now = self.clock.now();
+        self.errand_budget.renew(self.batch.len(), self.clock.instant(now.time));
         self.machine.handle_input(MachineInput::TasksFinished, now);
         if let Some(section) = self.route_ages.completed_section(&self.machine, now) {
             let (response, _unread) = oneshot::channel();
@@ -425,6 +435,8 @@ impl DriverTask {
         effects.extend(std::iter::from_fn(|| self.machine.poll_effect()));
         self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
         self.pending.read_clock();
+        // Before the writes, so that no answer waits for the sync of a later entry.
+        self.workers.add_errands(&mut self.errand_budget);
         for effect in effects.drain(..) {
             self.perform(effect).await?;
         }
@@ -441,7 +453,7 @@ impl DriverTask {
 
     async fn perform(&mut self, effect: Effect) -> Result<(), StopReason> {
         match effect {
-            Effect::Store { write_id, writes } => self.disk.write(write_id, writes).await,
+            Effect::Store { write_id, writes } => self.disk.write(write_id, writes, &mut self.errand_budget).await,
             Effect::Send { to, channel, bytes } => {
                 let outcome = self.transport.send(&to, channel, bytes);
                 if let (SendOutcome::NotSent, Channel::Datagram, Some(peer)) = (outcome, channel, to.key) {

@@ -14,7 +14,9 @@ use hivemind_storage::internal::SnapshotWriter;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::errand_budget::{ErrandBudget, UsualTime};
 use super::job_threads::JobThreads;
+use super::protocol_runtime::{Errand, Errands};
 
 /// A replica that runs has a task for each tick. A thread without one for this time may end.
 const IDLE_TIME: Duration = Duration::from_secs(60);
@@ -26,6 +28,7 @@ pub(super) struct WorkerThreads {
     /// `None` on a node without a disk.
     snapshot_writer: Option<SnapshotWriter>,
     any_finished: Arc<Notify>,
+    errands: Option<Arc<Errands>>,
 }
 
 /// The thread ends after this is dropped.
@@ -34,30 +37,53 @@ struct WorkerThread {
     /// The task that waits for [`WorkerThreads::dispatch`].
     next: Option<Box<Task>>,
     results: Receiver<Box<Task>>,
-    outlet: Outlet,
+    outlet: Arc<Outlet>,
     /// When the machine took the last task back. `None` while the thread has one.
     idle_since: Option<Instant>,
 }
 
 impl WorkerThread {
+    fn take_next(&mut self) -> Option<Box<StartedTask>> {
+        let task = self.next.take()?;
+        Some(Box::new(StartedTask { task, thread: self.tasks.clone(), outlet: Arc::clone(&self.outlet) }))
+    }
+
     fn dispatch(&mut self) {
-        if let Some(Err(unsent)) = self.next.take().map(|task| self.tasks.send(task)) {
+        if let Some(task) = self.take_next() {
+            task.hand_over();
+        }
+    }
+}
+
+struct StartedTask {
+    task: Box<Task>,
+    thread: SyncSender<Box<Task>>,
+    outlet: Arc<Outlet>,
+}
+
+impl Errand for StartedTask {
+    fn run(self: Box<Self>) {
+        self.outlet.run(self.task);
+    }
+
+    fn hand_over(self: Box<Self>) {
+        if let Err(unsent) = self.thread.send(self.task) {
             self.outlet.run(unsent.0);
         }
     }
 }
 
 /// Where a task goes after it has run.
-#[derive(Clone)]
 struct Outlet {
     results: SyncSender<Box<Task>>,
-    has_finished: Arc<AtomicBool>,
+    has_finished: AtomicBool,
     any_finished: Arc<Notify>,
+    task_time: UsualTime,
 }
 
 impl Outlet {
     fn run(&self, mut task: Box<Task>) {
-        task.run();
+        self.task_time.measure(|| task.run());
         // The flag comes first, because the machine may start the next task as soon as it has this one.
         self.has_finished.store(true, Ordering::Release);
         // An error means that the node has stopped.
@@ -67,8 +93,8 @@ impl Outlet {
 }
 
 impl WorkerThreads {
-    pub(super) fn new(logs: Option<&GroupLogs>) -> Self {
-        WorkerThreads { snapshot_writer: logs.map(SnapshotWriter::new), ..WorkerThreads::default() }
+    pub(super) fn new(logs: Option<&GroupLogs>, errands: Option<Arc<Errands>>) -> Self {
+        WorkerThreads { snapshot_writer: logs.map(SnapshotWriter::new), errands, ..WorkerThreads::default() }
     }
 
     fn threads(&self) -> MutexGuard<'_, BTreeMap<GroupId, WorkerThread>> {
@@ -77,8 +103,11 @@ impl WorkerThreads {
 
     fn start_thread(&self, group: GroupId) -> WorkerThread {
         let ((tasks, queue), (sender, results)) = (sync_channel(1), sync_channel(1));
-        let outlet = Outlet { results: sender, has_finished: Arc::default(), any_finished: Arc::clone(&self.any_finished) };
-        let (own, builder) = (outlet.clone(), std::thread::Builder::new().name(format!("group-{group}")));
+        let any_finished = Arc::clone(&self.any_finished);
+        let outlet =
+            Arc::new(Outlet { results: sender, has_finished: AtomicBool::new(false), any_finished, task_time: UsualTime::default() });
+        let own = Arc::clone(&outlet);
+        let builder = std::thread::Builder::new().name(format!("group-{group}"));
         // Not supervised: a task catches the panics of its replica.
         if let Err(error) = builder.spawn(move || queue.into_iter().for_each(|task| own.run(task))) {
             tracing::warn!(%group, %error, "cannot start a thread for a region; its work delays the detection of failures");
@@ -86,7 +115,17 @@ impl WorkerThreads {
         WorkerThread { tasks, next: None, results, outlet, idle_since: None }
     }
 
-    /// Passes the started tasks to their threads.
+    /// Makes errands of the started tasks that fit into the budget. The code of a program always runs on its own thread.
+    pub(super) fn add_errands(&self, budget: &mut ErrandBudget) {
+        let Some(errands) = &self.errands else { return };
+        for (group, thread) in self.threads().iter_mut() {
+            if thread.next.is_some() && group.has_records() && budget.take(&thread.outlet.task_time) {
+                errands.add(thread.take_next().expect("it has a task"));
+            }
+        }
+    }
+
+    /// Passes the other started tasks to their threads.
     pub(super) fn dispatch(&self) {
         self.threads().values_mut().for_each(WorkerThread::dispatch);
     }
@@ -117,6 +156,12 @@ impl Workers for WorkerThreads {
         let mut threads = self.threads();
         let thread = threads.get_mut(&group).expect("the machine has started a task");
         thread.dispatch();
+        // No errand begins while the driver waits here.
+        if let Some(errands) = &self.errands
+            && !thread.outlet.has_finished.load(Ordering::Acquire)
+        {
+            errands.hand_over_waiting();
+        }
         let task = thread.results.recv().expect("the outlet has a sender");
         thread.idle_since = Some(Instant::now());
         task

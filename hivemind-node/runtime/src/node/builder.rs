@@ -42,7 +42,7 @@ use super::startup::{
     spawn_registry_tasks, spawn_seed_resolver, spawn_transfer_monitor,
 };
 use crate::commands::Commands;
-use crate::driver::{Driver, DriverError};
+use crate::driver::{Driver, DriverError, Errands};
 use crate::enroll::{JoinToken, own_addresses};
 use crate::handle::NodePublishError;
 use crate::handle::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
@@ -89,6 +89,7 @@ pub struct NodeBuilder {
     settings: Settings,
     transport_settings: TransportSettings,
     protocol_runtime: Option<Handle>,
+    pub(crate) errands: Option<Arc<Errands>>,
     max_queue_bytes: u64,
     keeps_silent_instances: bool,
     copy_prefixes: CopyPrefixes,
@@ -140,6 +141,7 @@ impl NodeBuilder {
             settings: Settings::default(),
             transport_settings: TransportSettings::default(),
             protocol_runtime: None,
+            errands: None,
             max_queue_bytes: DEFAULT_MAX_BYTES,
             keeps_silent_instances: true,
             copy_prefixes: CopyPrefixes::default(),
@@ -476,7 +478,7 @@ impl NodeBuilder {
             seed,
         };
         let (cache_failure, record_files) = (storage.cache_failure(), storage.record_files());
-        let mut driver = match Driver::new(startup, storage) {
+        let mut driver = match Driver::new(startup, storage, self.errands) {
             Ok(driver) => driver,
             Err(error) => {
                 drop(incoming);
