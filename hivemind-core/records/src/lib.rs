@@ -58,6 +58,7 @@ pub mod internal {
         allow_bound_files, assume_intact_files, is_checking_files, keys_with_wrong_values, request_file_check,
     };
     pub use crate::region::file_backed::name_limiting_voters;
+    pub use crate::region::line::CALL_TIME;
     pub use crate::region::state::effects_of;
     pub use crate::region::stopped_copy::{leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend};
     pub use crate::region::table_copy::answer_from_copy;
@@ -66,6 +67,7 @@ pub mod internal {
     pub use crate::repair::digester::Digester;
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
     pub use crate::request::transaction::Fence;
+    pub use crate::request::turns::{Ticket, Turn, Wanted};
     pub use crate::request::{
         Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry, Readiness, Refusal, Reply, Request, Rules,
         Written, wire,

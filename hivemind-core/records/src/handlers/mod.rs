@@ -8,6 +8,7 @@ pub(crate) mod browse;
 pub(crate) mod entries;
 mod host_events;
 pub(crate) mod losses;
+pub(crate) mod openings;
 pub(crate) mod problems;
 mod protection;
 pub(crate) mod queries;

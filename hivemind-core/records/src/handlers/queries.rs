@@ -5,10 +5,13 @@ use std::sync::Arc;
 use hivemind_types::wire::grants::Right;
 
 use super::{audit, browse, entries, host_events, transaction};
-use crate::model::{MAX_ANSWER_BYTES, PROTECTED, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter};
+use crate::model::{
+    ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter,
+};
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::KeyRights;
+use crate::request::queries::IsFetchUseful;
 use crate::request::runs::RunQuery;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply};
 use crate::state::data::RegionData;
@@ -209,6 +212,18 @@ impl<'a> Reader<'a> {
                 let had_gap = stream.consumer(consumer)?.had_gap();
                 let next = if has_records { stream.consumer_next_record(consumer, scan)? } else { None };
                 return Ok((has_records || !may_wait).then(|| Reply::Ready(Readiness { has_records, scan: scan.clone(), next, had_gap })));
+            }
+            // The lines of a replica take these before they get here. The data alone cannot answer them.
+            Query::AwaitTurn { .. } | Query::LeaveLine { .. } => return Ok(None),
+            Query::IsFetchUseful { stream, consumer, step } => {
+                if let Some(step) = step {
+                    step.request().check_sender(access)?;
+                }
+                let is_repeated = step.as_ref().is_some_and(|step| self.data.receipts.result_of(step).is_some());
+                let room = self.streams.consumer_room();
+                let is_useful =
+                    is_repeated || self.streams.find(stream)?.consumer_has_records(consumer, &mut ConsumerScan::default(), room)?;
+                Reply::to::<IsFetchUseful>(&is_useful)
             }
             Query::ListRuns { before, filter, limit } => {
                 filter.check('.').map_err(|reason| Refusal::filter(filter, reason))?;

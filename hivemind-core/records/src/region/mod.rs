@@ -1,6 +1,7 @@
 //! A region as a node sees it: one public type, and the traits by which a Raft group drives it.
 
 pub(crate) mod ages;
+mod asking;
 pub(crate) mod checksums;
 mod command_context;
 pub(crate) mod file_backed;
@@ -8,6 +9,8 @@ pub(crate) mod file_backed;
 pub mod fuzzing;
 #[cfg(any(test, feature = "testing"))]
 mod inspection;
+pub(crate) mod line;
+mod lines;
 pub mod query_queue;
 pub(crate) mod released;
 pub mod replicated_data;

@@ -1,55 +1,31 @@
 //! Queries that a replica answers, some of them only after its data has changed.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_types::ids::{NodeId, ProposalId, RequestId};
+use hivemind_types::ids::ProposalId;
 use hivemind_types::time::Time;
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::codec;
 
+pub use super::asking::{Answering, Asker, AskerAnswer, MAX_WAITING, QUERY_WAIT};
+use super::lines::{Lines, Origin};
 use super::replicated_data::ReplicatedData;
-use crate::request::access::{Access, AccessRules};
+use crate::request::queries::{AwaitTurn, LeaveLine};
+use crate::request::{Query, wire};
+use crate::state::data::RegionData;
 
-/// A query that waits for a change is answered after this time at the latest.
-pub const QUERY_WAIT: Duration = Duration::from_secs(2);
-/// The maximum number of queries that wait at a replica. Further ones are not answered. Nodes hold theirs back long before.
-pub const MAX_WAITING: usize = 196_608;
 /// A call returns no further answers when they have this many bytes. [`QueryQueue::answer_expired`] continues.
 pub const ANSWER_BUDGET: usize = 4 << 20;
 /// The maximum size of an encoded query.
 const MAX_QUERY_BYTES: usize = 64 << 10;
 
-/// The origin of a query.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asker {
-    /// A program on this node.
-    Driver(RequestId),
-    /// Another member.
-    Node(ProposalId),
+/// `None` if the data is not that of a region. Only regions have lines.
+fn in_region<'a, D: ReplicatedData>(from: &Answering<'a, D>) -> Option<Answering<'a, RegionData>> {
+    let region = from.data.file_backed()?.region()?;
+    Some(Answering { data: &region.data, rules: from.rules, node: from.node, now: from.now })
 }
-
-/// What the answer to a query depends on, besides the query.
-pub struct Answering<'a, D> {
-    /// The data of the replica.
-    pub data: &'a D,
-    /// The rights of all members and credentials.
-    pub rules: &'a AccessRules,
-    /// This node.
-    pub node: NodeId,
-    /// The time of this node.
-    pub now: Time,
-}
-
-impl<D> Answering<'_, D> {
-    fn access(&self, asker: Asker, credential: Option<&PresentedSecret>) -> Option<Access<'_>> {
-        self.rules.access(if let Asker::Node(id) = asker { id.node } else { self.node }, credential)
-    }
-}
-
-/// An answer. `None`: this node cannot answer now.
-pub type AskerAnswer = (Asker, Option<Bytes>);
 
 struct WaitingQuery<D: ReplicatedData> {
     asker: Asker,
@@ -86,6 +62,8 @@ pub struct QueryQueue<D: ReplicatedData> {
     by_request: BTreeMap<ProposalId, u64>,
     /// The last revision of the data whose changes the queries have seen.
     seen: u64,
+    /// The queries that compete, so that a change answers only some of them.
+    lines: Lines,
 }
 
 impl<D: ReplicatedData> Default for QueryQueue<D> {
@@ -97,6 +75,7 @@ impl<D: ReplicatedData> Default for QueryQueue<D> {
             by_topic: BTreeSet::new(),
             by_request: BTreeMap::new(),
             seen: 0,
+            lines: Lines::default(),
         }
     }
 }
@@ -112,6 +91,12 @@ impl<D: ReplicatedData> QueryQueue<D> {
         query: &[u8],
         from: &Answering<'_, D>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
+        if wire::is_about_line(query)
+            && query.len() <= MAX_QUERY_BYTES
+            && let Some(from) = in_region(from)
+        {
+            return self.ask_lines(Origin { asker, credential }, query, &from);
+        }
         let rest = &mut &query[..];
         if query.len() <= MAX_QUERY_BYTES
             && let Ok(query) = codec::take::<D::Query, MAX_QUERY_BYTES>(rest)
@@ -122,6 +107,18 @@ impl<D: ReplicatedData> QueryQueue<D> {
         let Some(access) = from.access(asker, credential.as_ref()) else { return Ok(Some((asker, None))) };
         let answer = from.data.try_answer_later(query, &access).transpose().ok_or("a query that does not decode")?;
         Ok(Some((asker, answer.ok().map(Bytes::from))))
+    }
+
+    fn ask_lines(&mut self, origin: Origin, query: &[u8], from: &Answering<'_, RegionData>) -> Result<Option<AskerAnswer>, &'static str> {
+        let asker = origin.asker;
+        match wire::decode_query(query) {
+            Some(Query::AwaitTurn { wanted, waiter, ticket, wait }) => {
+                self.lines.join(origin, AwaitTurn { wanted, waiter, ticket, wait }, from)
+            }
+            Some(Query::LeaveLine { wanted, waiter }) => self.lines.leave(&origin, LeaveLine { wanted, waiter }, from),
+            _ => return Err("a query that does not decode"),
+        }
+        Ok(self.lines.answers.pop_if(|(answered, _)| *answered == asker))
     }
 
     fn ask(
@@ -175,7 +172,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
             D::skip_through(&mut waiting.query, self.seen);
             self.due.push_back((number, waiting));
         }
-        let mut answers = Vec::new();
+        let mut answers = std::mem::take(&mut self.lines.answers);
         let mut bytes = 0;
         while bytes < ANSWER_BUDGET
             && let Some((number, query)) = self.due.pop_front()
@@ -187,13 +184,21 @@ impl<D: ReplicatedData> QueryQueue<D> {
         answers
     }
 
-    /// Whether the last call has left queries because of [`ANSWER_BUDGET`].
+    /// Whether nothing waits for a change, or for a time.
+    pub fn is_empty(&self) -> bool {
+        self.waiting.is_empty() && self.lines.is_empty() && !self.has_due()
+    }
+
+    /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or answers for other waiters of a line.
     pub fn has_due(&self) -> bool {
-        !self.due.is_empty()
+        !self.due.is_empty() || !self.lines.answers.is_empty()
     }
 
     /// Answers the queries for which these changes are enough.
     pub fn answer_changed(&mut self, topics: Vec<D::Topic>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
+        if let Some(from) = in_region(from) {
+            self.lines.advance_due(topics.iter().filter_map(|topic| (topic as &dyn Any).downcast_ref()), &from);
+        }
         let waiting_for = |topic: D::Topic| self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX)).map(|(_, number)| *number);
         // Most changes concern no query, and need not be sorted.
         let is_awaited = |first: &(D::Topic, u64)| self.by_topic.range(first..).next().is_some_and(|(topic, _)| *topic == first.0);
@@ -205,11 +210,17 @@ impl<D: ReplicatedData> QueryQueue<D> {
 
     /// Answers the queries that the data can answer, after all of it was replaced.
     pub fn answer_all(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
+        if let Some(from) = in_region(from) {
+            self.lines.advance_all(&from);
+        }
         self.answer(self.waiting.keys().copied().collect(), from)
     }
 
     /// Answers the queries whose time is over.
     pub fn answer_expired(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
+        if let Some(from) = in_region(from) {
+            self.lines.advance_due(std::iter::empty(), &from);
+        }
         let expired = self.waiting.iter().take_while(|(_, query)| query.deadline <= from.now);
         self.answer(expired.map(|(&number, _)| number).collect(), from)
     }
@@ -220,19 +231,22 @@ impl<D: ReplicatedData> QueryQueue<D> {
         self.by_request.clear();
         self.seen = 0;
         self.waiting.extend(self.due.drain(..));
-        std::mem::take(&mut self.waiting).into_values().map(|query| (query.asker, None))
+        let in_lines = std::mem::take(&mut self.lines).stop();
+        std::mem::take(&mut self.waiting).into_values().map(|query| (query.asker, None)).chain(in_lines)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
+    use std::time::Duration;
 
     use hivemind_types::error::SnapshotError;
-    use hivemind_types::ids::BootNonce;
+    use hivemind_types::ids::{BootNonce, NodeId, RequestId};
     use hivemind_types::time::Timestamp;
 
     use super::*;
+    use crate::request::access::{Access, AccessRules};
 
     fn from<'a>(data: &'a Numbers, rules: &'a AccessRules, after: Duration) -> Answering<'a, Numbers> {
         Answering { data, rules, node: NodeId::new(1, 1), now: Time::ZERO + after }

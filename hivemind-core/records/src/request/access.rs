@@ -323,6 +323,10 @@ impl AccessRules {
         self.now = now;
     }
 
+    pub(crate) fn time(&self) -> Timestamp {
+        self.now
+    }
+
     /// Sets the hosts that have been silent for too long. Their sessions end if all voters of the region are in their site.
     pub fn set_silent_hosts(&mut self, hosts: OrdSet<NodeId>) {
         self.silent_hosts = hosts;

@@ -13,12 +13,13 @@ use super::browse::{ChangeQuery, Changes, Folder};
 use super::declaration::NeededRight::{On, OwnRules};
 use super::declaration::requests;
 use super::entries::{Entries, EntryQuery};
-use super::features::{NONE, PACED, SESSIONS, VERSIONS};
+use super::features::{LINES, NONE, PACED, SESSIONS, VERSIONS};
 use super::queue::QueueReport;
 use super::reply_parts::{Loss, Page, Readiness};
-use super::retry::RequestKey;
+use super::retry::{RequestKey, RequestStep};
 use super::runs::RunChanges;
 use super::transaction::{Outcome, Transaction};
+use super::turns::{Ticket, Turn, Wanted};
 use crate::model::{
     ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, Revision, RunSummary, SessionId, StreamName,
     StreamStatus, Subject, SubjectFilter,
@@ -112,6 +113,21 @@ requests! {
     /// Waits until a consumer has records for a reader. `scan` is from the last reply.
     ConsumerReady { stream: StreamName, consumer: StreamName, scan: ConsumerScan } -> Readiness {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// Joins a line, or stays in it, and can `wait` for the turn. `waiter` is a random id, and `ticket` is from the last reply.
+    AwaitTurn { wanted: Wanted, waiter: u128, ticket: Option<Ticket>, wait: bool } -> Turn {
+        wire: 0, features: LINES, right: OwnRules, retry: WithQuorum
+    }
+
+    /// Says that a waiter has gone, so that its turn delays no other.
+    LeaveLine { wanted: Wanted, waiter: u128 } -> () {
+        wire: 1, features: LINES, right: OwnRules, retry: Never
+    }
+
+    /// Whether a consumer has records for a reader, or an earlier attempt of the request has already fetched with this `step`.
+    IsFetchUseful { stream: StreamName, consumer: StreamName, step: Option<RequestStep> } -> bool {
+        wire: 2, features: LINES, right: On(stream, Right::Write), retry: WithQuorum
     }
 
     /// The last records that a consumer could not process, the oldest first.

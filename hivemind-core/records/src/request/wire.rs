@@ -67,6 +67,11 @@ pub fn decode_query(bytes: &[u8]) -> Option<Query> {
     }
 }
 
+/// Whether an encoded query is [`Query::AwaitTurn`] or [`Query::LeaveLine`].
+pub fn is_about_line(query: &[u8]) -> bool {
+    matches!(query, [NUMBERED, 0 | 1, ..])
+}
+
 /// Encodes the result of an operation.
 pub fn encode_result(result: Result<Reply, Refusal>) -> Vec<u8> {
     // Most results fit.
@@ -86,6 +91,12 @@ pub(crate) fn encode_result_into(result: Result<Reply, Refusal>, bytes: &mut Vec
 /// `None`: the bytes are malformed, or of a newer version.
 pub fn decode_result(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
     decode_newer(bytes).or_else(|| released::decode_result(bytes))
+}
+
+/// Like [`encode_answer`], for any query that has a number.
+pub(crate) fn encode_numbered_answer(answer: Result<Reply, Refusal>) -> Vec<u8> {
+    // A refusal has the same bytes for all queries that came after the first release.
+    encode_answer(&Query::Losses {}, answer)
 }
 
 pub(crate) fn encode_answer(query: &Query, answer: Result<Reply, Refusal>) -> Vec<u8> {

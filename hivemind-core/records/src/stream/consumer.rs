@@ -6,7 +6,7 @@
 //! In an upgraded region, a consumer that has looked at all records is *caught up*: its cursor follows the end of the stream until a record
 //! matches. So records that it does not want are neither a lag nor a gap.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
@@ -34,6 +34,8 @@ const CONSUMER_BYTES: u64 = 1_024;
 const MAX_TRACKED: usize = 20_000;
 /// The maximum number of records in one delivery, so that the result of the command stays small.
 const MAX_DELIVERY: usize = 256;
+/// The number of records that the search for openings may look at in vain.
+const LOOKAHEAD: usize = 1_000;
 
 /// What limits a delivery, besides the settings of the consumer.
 #[derive(Clone, Copy)]
@@ -371,7 +373,7 @@ impl Consumer {
             source.records.check(revision)?;
             return Ok(true);
         }
-        if self.is_caught_up || self.pending.len() >= MAX_TRACKED || self.record_bytes() >= room {
+        if !self.takes_new_records(room) {
             return Ok(false);
         }
         if scan.start.as_ref().is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter) {
@@ -397,6 +399,41 @@ impl Consumer {
         }
         // The fetch lets it catch up.
         Ok(source.is_upgraded && has_no_match && scan.through > self.cursor)
+    }
+
+    /// Up to `max` records that different readers could get now: the first one of each subject. There is one whenever a fetch is useful.
+    pub(crate) fn openings(&self, source: Source<'_>, max: usize, room: u64) -> Result<Vec<Revision>, ReadError> {
+        let mut openings = Vec::new();
+        if !self.has_records(source, &mut ConsumerScan::default(), room)? {
+            return Ok(openings);
+        }
+        let max = max.min(self.config.max_pending as usize - self.pending.delivered());
+        let mut subjects = BTreeSet::new();
+        for (revision, pending) in self.pending.first_of_subjects().take(max) {
+            subjects.insert(pending.subject.clone());
+            openings.push(revision);
+        }
+        if self.takes_new_records(room) {
+            // This runs after each change, so it does not search a long backlog. Each fetch brings further records into view.
+            let mut records = source.after(self.cursor).take(max + LOOKAHEAD);
+            while openings.len() < max
+                && let Some(record) = unless_lost(records.next().transpose())?.flatten()
+            {
+                let is_free = self.config.filter.matches(&record.subject, source.separator) && !self.pending.is_blocked(&record.subject);
+                if is_free && subjects.insert(record.subject.clone()) {
+                    openings.push(record.revision);
+                }
+            }
+        }
+        // One reader must learn of a gap, or pass over records.
+        if openings.is_empty() {
+            openings.push(self.cursor.next());
+        }
+        Ok(openings)
+    }
+
+    fn takes_new_records(&self, room: u64) -> bool {
+        !self.is_caught_up && self.pending.len() < MAX_TRACKED && self.record_bytes() < room
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.

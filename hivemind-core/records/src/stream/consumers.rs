@@ -98,6 +98,11 @@ impl Stream {
         Ok(self.consumer(name)?.has_records(self.source(), scanned, room)?)
     }
 
+    /// See [`Consumer::openings`].
+    pub(crate) fn consumer_openings(&self, name: &StreamName, max: usize, room: u64) -> Result<Vec<Revision>, Fault> {
+        Ok(self.consumer(name)?.openings(self.source(), max, room)?)
+    }
+
     /// The revision and subject of [`Consumer::next_record`].
     pub(crate) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Result<Option<(Revision, Subject)>, Fault> {
         let record = self.consumer(name)?.next_record(self.source(), scanned)?;

@@ -165,6 +165,11 @@ impl PendingRecords {
         [Stage::Delivered, Stage::Delayed].into_iter().any(|stage| self.first(subject, stage, Revision(0)).is_some())
     }
 
+    /// The first record of each subject that can be delivered now, in order.
+    pub(crate) fn first_of_subjects(&self) -> impl Iterator<Item = (Revision, &Pending)> {
+        self.ready.iter().filter_map(|revision| Some((*revision, self.get(*revision)?)))
+    }
+
     /// The records that can be delivered now, in order.
     pub(crate) fn deliverable(&self) -> impl Iterator<Item = (Revision, &Pending)> {
         let (mut firsts, mut next) = (self.ready.iter().copied(), BTreeSet::new());

@@ -1,0 +1,45 @@
+//! What all queries that wait at a replica have in common.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_types::ids::{NodeId, ProposalId, RequestId};
+use hivemind_types::time::Time;
+use hivemind_types::wire::access::PresentedSecret;
+
+use crate::request::access::{Access, AccessRules};
+
+/// A query that waits for a change is answered after this time at the latest.
+pub const QUERY_WAIT: Duration = Duration::from_secs(2);
+/// The maximum number of queries that wait at a replica. Further ones are not answered. Nodes hold theirs back long before.
+pub const MAX_WAITING: usize = 196_608;
+
+/// The origin of a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Asker {
+    /// A program on this node.
+    Driver(RequestId),
+    /// Another member.
+    Node(ProposalId),
+}
+
+/// What the answer to a query depends on, besides the query.
+pub struct Answering<'a, D> {
+    /// The data of the replica.
+    pub data: &'a D,
+    /// The rights of all members and credentials.
+    pub rules: &'a AccessRules,
+    /// This node.
+    pub node: NodeId,
+    /// The time of this node.
+    pub now: Time,
+}
+
+impl<D> Answering<'_, D> {
+    pub(super) fn access(&self, asker: Asker, credential: Option<&PresentedSecret>) -> Option<Access<'_>> {
+        self.rules.access(if let Asker::Node(id) = asker { id.node } else { self.node }, credential)
+    }
+}
+
+/// An answer. `None`: this node cannot answer now.
+pub type AskerAnswer = (Asker, Option<Bytes>);

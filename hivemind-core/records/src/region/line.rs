@@ -1,0 +1,166 @@
+//! The waiters for one lock or consumer. Each opening *calls* one of them, in the order of their tickets.
+//!
+//! | a waiter | can be called | until |
+//! |---|---|---|
+//! | has an open query | yes | its idle answer |
+//! | has got an idle answer | yes; it learns that with its next query | it asks again, or is forgotten |
+//! | was called, or has left | no | the same |
+//!
+//! A call ends when its opening is gone, whichever waiter has taken it. If the opening is still there after [`CALL_TIME`], it calls the next
+//! waiter. A call reserves nothing: only the log decides which waiter gets a lock or a record. So a wrong or lost line costs only time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hivemind_types::time::Time;
+
+use crate::model::Revision;
+use crate::request::turns::{Ticket, Turn};
+
+/// The time in which a waiter that was called should take its opening.
+pub const CALL_TIME: Duration = Duration::from_millis(250);
+/// A waiter keeps its place for this time after an answer.
+const RETURN_TIME: Duration = Duration::from_secs(2);
+/// A waiter has several open queries if it repeats a request at another node. Above this number, they get their idle answer at once.
+const MAX_QUERIES: usize = 8;
+
+struct Place<Q> {
+    ticket: Ticket,
+    queries: Vec<Q>,
+    /// When the queries get their idle answer. Without any: when the waiter is forgotten.
+    ends_at: Time,
+}
+
+#[derive(Default)]
+struct Call {
+    /// The waiters whose turn it is.
+    waiters: Vec<u128>,
+    ends_at: Time,
+    /// The number of waiters that have let their time pass.
+    missed: usize,
+}
+
+/// `Q` is an open query.
+pub(super) struct Line<Q> {
+    places: BTreeMap<u128, Place<Q>>,
+    by_end: BTreeSet<(Time, u128)>,
+    callable: BTreeSet<(Ticket, u128)>,
+    /// By the number of their opening.
+    calls: BTreeMap<Revision, Call>,
+    answers: Vec<(Q, Turn)>,
+}
+
+impl<Q> Line<Q> {
+    pub(super) fn new() -> Self {
+        Line { places: BTreeMap::new(), by_end: BTreeSet::new(), callable: BTreeSet::new(), calls: BTreeMap::new(), answers: Vec::new() }
+    }
+
+    pub(super) fn waiters(&self) -> usize {
+        self.places.len()
+    }
+
+    /// Keeps a query until its turn or its deadline. The ticket counts only if the waiter has no place yet.
+    pub(super) fn join(&mut self, waiter: u128, ticket: Ticket, query: Q, deadline: Time, now: Time) {
+        let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), ends_at: now });
+        self.by_end.remove(&(place.ends_at, waiter));
+        place.ends_at = match place.queries.len() {
+            0 => deadline,
+            1..MAX_QUERIES => place.ends_at.min(deadline),
+            _ => now,
+        };
+        self.by_end.insert((place.ends_at, waiter));
+        place.queries.push(query);
+
+        // The time of the call goes on, so a waiter that fails again and again cannot hold up the line.
+        if self.calls.values().any(|call| call.waiters.contains(&waiter)) {
+            self.answer(waiter, true, now);
+        } else {
+            self.callable.insert((place.ticket, waiter));
+        }
+    }
+
+    /// The waiter gets no turn unless it asks again.
+    pub(super) fn leave(&mut self, waiter: u128, now: Time) {
+        let Some(place) = self.places.get(&waiter) else { return };
+        self.callable.remove(&(place.ticket, waiter));
+        for call in self.calls.values_mut() {
+            call.waiters.retain(|called| *called != waiter);
+        }
+        self.answer(waiter, false, now);
+    }
+
+    fn answer(&mut self, waiter: u128, has_come: bool, now: Time) {
+        let place = self.places.get_mut(&waiter).expect("only a waiter with a place gets an answer");
+        let turn = Turn { has_come, ticket: place.ticket };
+        self.answers.extend(place.queries.drain(..).map(|query| (query, turn)));
+        self.by_end.remove(&(place.ends_at, waiter));
+        place.ends_at = now + RETURN_TIME;
+        self.by_end.insert((place.ends_at, waiter));
+    }
+
+    /// The number of openings that [`Line::advance`] can use.
+    pub(super) fn demand(&self) -> usize {
+        self.callable.len() + self.calls.len()
+    }
+
+    /// Calls waiters for the openings that exist now, and ends the waits whose time is over. Returns all new answers.
+    pub(super) fn advance(&mut self, openings: &[Revision], now: Time) -> Vec<(Q, Turn)> {
+        let mut earlier = std::mem::take(&mut self.calls);
+        for opening in openings {
+            let mut call = earlier.remove(opening).unwrap_or_default();
+            if call.ends_at <= now {
+                call.missed += call.waiters.len();
+                call.waiters.clear();
+            }
+            if call.waiters.is_empty() {
+                self.call_next(&mut call, now);
+            }
+            if !call.waiters.is_empty() {
+                self.calls.insert(*opening, call);
+            }
+        }
+        self.expire(now);
+        debug_assert_eq!(self.by_end.len(), self.places.len(), "each place has one end");
+        debug_assert!(self.callable.is_empty() || self.calls.len() == openings.len(), "no waiter waits beside an unused opening");
+        std::mem::take(&mut self.answers)
+    }
+
+    fn call_next(&mut self, call: &mut Call, now: Time) {
+        // That is 1, 1, 1, 2, 4 and so on. A few slow waiters do not disturb the order, and a paused program with many costs little time.
+        let count = call.missed.saturating_sub(1).max(1);
+        call.ends_at = now + CALL_TIME;
+        while call.waiters.len() < count
+            && let Some((_, waiter)) = self.callable.pop_first()
+        {
+            call.waiters.push(waiter);
+            self.answer(waiter, true, now);
+        }
+    }
+
+    fn expire(&mut self, now: Time) {
+        while let Some(&(ends_at, waiter)) = self.by_end.first()
+            && ends_at <= now
+        {
+            let place = &self.places[&waiter];
+            if place.queries.is_empty() {
+                self.callable.remove(&(place.ticket, waiter));
+                self.places.remove(&waiter);
+                self.by_end.pop_first();
+            } else {
+                self.answer(waiter, false, now);
+            }
+        }
+    }
+
+    /// When the line must advance even without a change. `None`: it is empty.
+    pub(super) fn due_at(&self) -> Option<Time> {
+        let &(first_end, _) = self.by_end.first()?;
+        Some(self.calls.values().map(|call| call.ends_at).fold(first_end, Time::min))
+    }
+
+    /// Ends the line. Returns the queries that still need an answer.
+    pub(super) fn into_queries(self) -> impl Iterator<Item = Q> {
+        let answered = self.answers.into_iter().map(|(query, _)| query);
+        answered.chain(self.places.into_values().flat_map(|place| place.queries))
+    }
+}
