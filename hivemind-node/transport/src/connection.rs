@@ -2,6 +2,7 @@
 //!
 //! One task runs all parts of a connection, so that the end of any part closes the connection.
 
+use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -20,6 +21,7 @@ use super::connection_table::{LastActivity, PeerConnection};
 use super::framing::{FrameError, read_bulk, read_ordered, write_ordered};
 use super::hello::{Hello, HelloError, WireVersions};
 use super::link_meter::LinkMeter;
+use super::own_waker::with_own_waker;
 use super::send_queue::{FrameReceiver, queue};
 use super::stats::{ConnectionRefusal, DiscardReason};
 use super::tls::peer_public_key;
@@ -224,16 +226,24 @@ async fn run_connection(
     mut bulk: FrameReceiver,
 ) {
     let exchange = async {
+        let sending = pin!(send_ordered(&mut send, &mut ordered, &connection.meter));
+        let receiving = pin!(receive_ordered(&shared, &connection, &mut receive));
+        let rare_parts = pin!(async {
+            tokio::select! {
+                end = receive_datagrams(&shared, &connection) => end,
+                end = receive_bulk(&shared, &connection) => end,
+                _ = send_bulk(&connection.quic, &mut bulk, &connection.meter) => ConnectionEnd::Lost,
+                end = measure(&shared, &connection) => end,
+                end = close_if_superseded(&connection) => end,
+                // All other parts may be waiting for space in the inbox.
+                _ = connection.quic.closed() => ConnectionEnd::Lost,
+            }
+        });
+        // Almost all frames take the ordered streams, and most parts would lock the connection just to find nothing.
         tokio::select! {
-            end = receive_datagrams(&shared, &connection) => end,
-            end = receive_ordered(&shared, &connection, &mut receive) => end,
-            end = receive_bulk(&shared, &connection) => end,
-            end = send_ordered(&mut send, &mut ordered, &connection.meter) => end,
-            _ = send_bulk(&connection.quic, &mut bulk, &connection.meter) => ConnectionEnd::Lost,
-            end = measure(&shared, &connection) => end,
-            end = close_if_superseded(&connection) => end,
-            // All other parts may be waiting for space in the inbox.
-            _ = connection.quic.closed() => ConnectionEnd::Lost,
+            end = with_own_waker(sending) => end,
+            end = with_own_waker(receiving) => end,
+            end = with_own_waker(rare_parts) => end,
         }
     };
     match catch_panic(exchange).await.unwrap_or(ConnectionEnd::Close(CloseCode::Stalled)) {

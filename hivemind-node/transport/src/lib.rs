@@ -25,8 +25,10 @@ mod hello;
 mod inbox;
 mod link_meter;
 mod listener;
+mod own_waker;
 mod partition_filter;
 mod path_probe;
+mod quic_runtime;
 mod random_loss;
 mod send_queue;
 mod settings;
@@ -46,7 +48,7 @@ use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::{Destination, MachineInput};
 use hivemind_supervisor::{TaskTracker, catch_panic};
-use quinn::{Endpoint, SendDatagramError, TokioRuntime, VarInt};
+use quinn::{Endpoint, SendDatagramError, VarInt};
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 use tokio::sync::mpsc::error::TrySendError;
@@ -71,6 +73,7 @@ use connection_table::{ConnectionTable, PeerConnection, Route};
 use hello::Hello;
 use hivemind_pki::{NodeIdentity, Validity};
 use inbox::{InboxSender, inbox};
+use quic_runtime::QuicRuntime;
 use udp_socket::ClosableSocket;
 
 /// Maximum time to send the close messages to the peers. QUIC would also wait for data in flight (RFC 9000 section 10.2), which is
@@ -146,7 +149,7 @@ impl Transport {
             let socket = udp_socket::open(listen)?;
             let address = socket.local_addr()?;
             let socket = Arc::new(ClosableSocket::new(socket)?);
-            let (server, runtime) = (Some(configs.server), Arc::new(TokioRuntime));
+            let (server, runtime) = (Some(configs.server), Arc::new(QuicRuntime));
             let endpoint = Endpoint::new_with_abstract_socket(configs.endpoint, server, socket.clone(), runtime)?;
             Ok((endpoint, address, socket))
         };

@@ -98,6 +98,8 @@ pub(super) struct LinkMeter {
     begun: Notify,
     /// A frame has arrived, so QUIC may know a new round trip.
     received: Notify,
+    /// Only the first frame after this time notifies.
+    frames_count_from: Mutex<Option<Instant>>,
 }
 
 impl LinkMeter {
@@ -123,7 +125,10 @@ impl LinkMeter {
     }
 
     pub(super) fn on_frame(&self) {
-        self.received.notify_one();
+        let mut from = self.frames_count_from.lock().unwrap_or_else(PoisonError::into_inner);
+        if from.take_if(|from| *from <= Instant::now()).is_some() {
+            self.received.notify_one();
+        }
     }
 
     /// Reports on a connection. Returns when an incoming frame has made no progress for `frame_timeout` and some round trips.
@@ -181,18 +186,12 @@ impl LinkMeter {
 
     /// Returns when an idle connection needs its next measurement.
     async fn wait_for_traffic(&self) {
-        let earliest = Instant::now() + INTERVAL;
-        // A probe and its answer should not cost a timer. Many frames should not wake this function each.
-        for _ in 0..4 {
-            tokio::select! {
-                () = self.begun.notified() => break,
-                () = self.received.notified() => {}
-            }
-            if Instant::now() >= earliest {
-                return;
-            }
+        // Probes, heartbeats and small requests cost no timer.
+        *self.frames_count_from.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + INTERVAL);
+        tokio::select! {
+            () = self.begun.notified() => sleep(INTERVAL).await,
+            () = self.received.notified() => {}
         }
-        sleep(INTERVAL).await;
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hivemind_core::ids::PublicKey;
 use hivemind_pki::{NodeIdentity, ReloadablePeerVerifier, TlsVerifier, Validity};
 use quinn::crypto::rustls::{HandshakeData, NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
-use quinn::{ClientConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig, IdleTimeout, ServerConfig, TransportConfig, VarInt};
+use quinn::{AckFrequencyConfig, ClientConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig, IdleTimeout, ServerConfig, TransportConfig, VarInt};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 use rustls::SignatureScheme;
@@ -30,6 +30,9 @@ pub(super) const STREAM_WINDOW: u32 = 1 << 20;
 pub(super) const CONNECTION_WINDOW: u32 = 4 << 20;
 /// Maximum size of unread datagrams, and of unsent ones, in bytes. The oldest are dropped.
 const DATAGRAM_BUFFER: usize = 256 << 10;
+/// A peer may leave this many packets unacknowledged for up to 25 ms, so that its answer carries the acknowledgement. With QUIC's default
+/// of one, a notice and the next request already cost a packet more. A higher value would stall a small congestion window.
+const UNACKNOWLEDGED_PACKETS: u32 = 3;
 const CONNECTION_ID_LEN: usize = 8;
 /// The time between searches for a larger MTU. On a path through a tunnel, each search loses three full packets in each direction.
 const MTU_SEARCH_INTERVAL: Duration = Duration::from_hours(6);
@@ -188,6 +191,11 @@ fn transport(settings: &TransportSettings) -> TransportConfig {
     let mut transport = TransportConfig::default();
     // With more than half of the range from 1,200 to 1,452 bytes, a new connection needs one probe of full size instead of four.
     transport.mtu_discovery_config(Some(quinn::MtuDiscoveryConfig::default().minimum_change(127).interval(MTU_SEARCH_INTERVAL).clone()));
+    let mut acknowledgements = AckFrequencyConfig::default();
+    acknowledgements.ack_eliciting_threshold(VarInt::from_u32(UNACKNOWLEDGED_PACKETS));
+    // A gap is still reported at once. Few packets may follow a lost one.
+    acknowledgements.reordering_threshold(VarInt::from_u32(1));
+    transport.ack_frequency_config(Some(acknowledgements));
     let idle = IdleTimeout::try_from(settings.idle_timeout).expect("an idle timeout is far below 2^62 ms");
     transport
         .max_concurrent_uni_streams(VarInt::from_u32(MAX_STREAMS))

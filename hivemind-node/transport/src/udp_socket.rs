@@ -1,5 +1,6 @@
 //! The UDP socket of the endpoint.
 
+use std::fmt;
 use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};
 use std::pin::Pin;
@@ -7,9 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
 use std::task::{Context, Poll, ready};
 
 use hivemind_net::create_socket;
-use quinn::udp::{RecvMeta, Transmit};
-use quinn::{AsyncUdpSocket, Runtime as _, TokioRuntime, UdpPoller};
+use quinn::udp::{RecvMeta, Transmit, UdpSocketState};
+use quinn::{AsyncUdpSocket, UdpPoller};
 use socket2::{Protocol, Type};
+use tokio::io::Interest;
+use tokio::net::UdpSocket as TokioSocket;
 use tokio::sync::oneshot;
 
 /// Requested size of the socket buffers, in bytes, for traffic bursts. The system may grant less.
@@ -37,11 +40,10 @@ pub fn open(listen: SocketAddr) -> io::Result<UdpSocket> {
 #[derive(Debug)]
 pub(super) struct ClosableSocket {
     address: SocketAddr,
-    /// Maximum number of datagrams that the kernel combines into one.
-    receive_segments: usize,
-    socket: RwLock<Option<Arc<dyn AsyncUdpSocket>>>,
+    state: UdpSocketState,
+    socket: RwLock<Option<Arc<TokioSocket>>>,
     /// Also counts the references of current calls.
-    weak: Weak<dyn AsyncUdpSocket>,
+    weak: Weak<TokioSocket>,
     /// The dials that wait for a packet from an address.
     waiters: Mutex<Vec<(SocketAddr, oneshot::Sender<()>)>>,
 }
@@ -50,10 +52,11 @@ impl ClosableSocket {
     /// Takes over a socket. Must be called within a tokio runtime.
     pub(super) fn new(socket: UdpSocket) -> io::Result<Self> {
         let address = socket.local_addr()?;
-        let socket = TokioRuntime.wrap_udp_socket(socket)?;
+        let state = UdpSocketState::new((&socket).into())?;
+        let socket = Arc::new(TokioSocket::from_std(socket)?);
         Ok(ClosableSocket {
             address,
-            receive_segments: socket.max_receive_segments(),
+            state,
             weak: Arc::downgrade(&socket),
             socket: RwLock::new(Some(socket)),
             waiters: Mutex::default(),
@@ -99,8 +102,23 @@ impl ClosableSocket {
         self.weak.strong_count() == 0
     }
 
-    fn open_socket(&self) -> Option<Arc<dyn AsyncUdpSocket>> {
+    fn open_socket(&self) -> Option<Arc<TokioSocket>> {
         self.socket.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn poll_packets(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
+        let Some(socket) = self.open_socket() else { return Poll::Pending };
+        let mut count = 0;
+        while count == 0 {
+            ready!(socket.poll_recv_ready(cx))?;
+            // An error is about one earlier packet, and must not end the endpoint.
+            let _ = socket.try_io(Interest::READABLE, || {
+                count = self.state.recv((&*socket).into(), bufs, meta)?;
+                // An unused buffer shows that the socket is empty. Telling tokio so saves the system call that would find nothing.
+                if count < bufs.len() { Err(io::ErrorKind::WouldBlock.into()) } else { Ok(()) }
+            });
+        }
+        Poll::Ready(Ok(count))
     }
 }
 
@@ -110,12 +128,13 @@ impl AsyncUdpSocket for ClosableSocket {
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        self.open_socket().map_or(Ok(()), |socket| socket.try_send(transmit))
+        let Some(socket) = self.open_socket() else { return Ok(()) };
+        socket.try_io(Interest::WRITABLE, || self.state.send((&*socket).into(), transmit))
     }
 
     fn poll_recv(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
         let used = bufs.len().min(USED_BUFFERS);
-        let count = ready!(self.open_socket().map_or(Poll::Pending, |socket| socket.poll_recv(cx, &mut bufs[..used], meta)))?;
+        let count = ready!(self.poll_packets(cx, &mut bufs[..used], meta))?;
         // Dropping a sender wakes its receiver.
         self.waiters().retain(|(address, waiter)| !waiter.is_closed() && meta[..count].iter().all(|packet| packet.addr != *address));
         Poll::Ready(Ok(count))
@@ -126,23 +145,30 @@ impl AsyncUdpSocket for ClosableSocket {
     }
 
     fn max_transmit_segments(&self) -> usize {
-        self.open_socket().map_or(1, |socket| socket.max_transmit_segments())
+        self.state.max_gso_segments()
     }
 
     fn max_receive_segments(&self) -> usize {
-        self.receive_segments
+        self.state.gro_segments()
     }
 
     fn may_fragment(&self) -> bool {
-        self.open_socket().is_none_or(|socket| socket.may_fragment())
+        self.state.may_fragment()
     }
 }
 
 /// Waits until a [`ClosableSocket`] is writable. It only refers to the open socket during that time.
-#[derive(Debug)]
 struct WritablePoller {
     socket: Arc<ClosableSocket>,
-    pending: Option<Pin<Box<dyn UdpPoller>>>,
+    pending: Option<Writable>,
+}
+
+type Writable = Pin<Box<dyn Future<Output = io::Result<()>> + Send + Sync>>;
+
+impl fmt::Debug for WritablePoller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("WritablePoller").finish_non_exhaustive()
+    }
 }
 
 impl UdpPoller for WritablePoller {
@@ -151,7 +177,11 @@ impl UdpPoller for WritablePoller {
             self.pending = None;
             return Poll::Ready(Ok(()));
         };
-        let result = self.pending.get_or_insert_with(|| socket.create_io_poller()).as_mut().poll_writable(cx);
+        // quinn asks before each packet, and the socket is almost always writable.
+        if self.pending.is_none() && socket.try_io(Interest::WRITABLE, || Ok(())).is_ok() {
+            return Poll::Ready(Ok(()));
+        }
+        let result = self.pending.get_or_insert_with(|| Box::pin(async move { socket.writable().await })).as_mut().poll(cx);
         if result.is_ready() {
             self.pending = None;
         }
@@ -163,8 +193,27 @@ impl UdpPoller for WritablePoller {
 mod tests {
     use std::future::poll_fn;
     use std::net::Ipv4Addr;
+    use std::time::Duration;
 
     use super::*;
+
+    #[tokio::test]
+    async fn each_burst_is_received_whole_without_a_later_packet() {
+        let sender = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let receiver = ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap();
+        for burst in 1..=2 * USED_BUFFERS + 1 {
+            for _ in 0..burst { sender.send_to(b"x", receiver.address).unwrap(); }
+            let mut received = 0;
+            while received < burst {
+                let mut buffers = [[0; 64]; 2 * USED_BUFFERS];
+                let mut slices = buffers.each_mut().map(|buffer| IoSliceMut::new(buffer));
+                let mut metas = [RecvMeta::default(); 2 * USED_BUFFERS];
+                let next = poll_fn(|cx| receiver.poll_recv(cx, &mut slices, &mut metas));
+                received += tokio::time::timeout(Duration::from_secs(20), next).await.expect("the rest of the burst").unwrap();
+            }
+            assert_eq!(received, burst);
+        }
+    }
 
     #[tokio::test]
     async fn datagrams_that_were_sent_together_keep_their_boundaries() {
