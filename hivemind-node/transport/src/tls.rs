@@ -6,7 +6,10 @@ use std::time::Duration;
 use hivemind_core::ids::PublicKey;
 use hivemind_pki::{NodeIdentity, ReloadablePeerVerifier, TlsVerifier, Validity};
 use quinn::crypto::rustls::{HandshakeData, NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
-use quinn::{AckFrequencyConfig, ClientConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig, IdleTimeout, ServerConfig, TransportConfig, VarInt};
+use quinn::{
+    AckFrequencyConfig, ClientConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig, IdleTimeout, ServerConfig, TransportConfig,
+    VarInt,
+};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 use rustls::SignatureScheme;

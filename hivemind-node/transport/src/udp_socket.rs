@@ -54,13 +54,7 @@ impl ClosableSocket {
         let address = socket.local_addr()?;
         let state = UdpSocketState::new((&socket).into())?;
         let socket = Arc::new(TokioSocket::from_std(socket)?);
-        Ok(ClosableSocket {
-            address,
-            state,
-            weak: Arc::downgrade(&socket),
-            socket: RwLock::new(Some(socket)),
-            waiters: Mutex::default(),
-        })
+        Ok(ClosableSocket { address, state, weak: Arc::downgrade(&socket), socket: RwLock::new(Some(socket)), waiters: Mutex::default() })
     }
 
     /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed process. The port is free as soon as
@@ -202,7 +196,9 @@ mod tests {
         let sender = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let receiver = ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap();
         for burst in 1..=2 * USED_BUFFERS + 1 {
-            for _ in 0..burst { sender.send_to(b"x", receiver.address).unwrap(); }
+            for _ in 0..burst {
+                sender.send_to(b"x", receiver.address).unwrap();
+            }
             let mut received = 0;
             while received < burst {
                 let mut buffers = [[0; 64]; 2 * USED_BUFFERS];

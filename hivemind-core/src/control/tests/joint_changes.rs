@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::network::{Network, V1, V2, V3, V4};
+use super::read_rounds::is_confirmed_at_once;
 use crate::ids::NodeId;
 use crate::wire::command::{Command, Outcome};
 use crate::wire::event::{Event, LeaveReason, VotingStatus};
@@ -59,6 +60,17 @@ fn a_failed_voter_is_replaced_in_one_joint_change() {
     net.until(LONG, "the joint configuration ends", |net| net.voters(V1) == [V1, V2, V4]);
     let last = [(V4, VotingStatus::Learner), (V4, VotingStatus::Voter), (V3, VotingStatus::None)];
     assert!(parts(&net, V1).ends_with(&last), "{:?}", parts(&net, V1));
+}
+
+#[test]
+fn a_read_in_a_joint_configuration_needs_a_majority_of_both_sets() {
+    let mut net = of(1, 4);
+    net.crash(V3);
+    until_joint(&mut net, V3);
+    for (reader, is_in_both_sets) in [(V3, false), (V4, false), (V2, true)] {
+        let id = crate::ids::ProposalId { node: reader, ..net.id(V2) };
+        assert_eq!(is_confirmed_at_once(&mut net, id, |_| {}), is_in_both_sets, "{reader}");
+    }
 }
 
 #[test]

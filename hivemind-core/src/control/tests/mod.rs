@@ -16,6 +16,7 @@ mod late_answers;
 mod leader_transfer;
 mod log_recovery;
 mod member_commands;
+mod read_rounds;
 mod slow_voters;
 mod snapshots;
 mod tokens_and_credentials;

@@ -67,7 +67,7 @@ impl ScenarioRun<'_> {
         self.delays.end = self.delays.end.max(self.world.now() + length);
     }
 
-    /// Pauses the leader of the cluster or of the region while it confirms reads of other voters. They repeat these reads, and usually elect
+    /// Pauses the leader of the cluster or of the region while it confirms reads of all voters. The others repeat theirs, and usually elect
     /// another leader. After its pause, the leader gets a new read, and then the held packets of one voter after another.
     pub(super) fn pause_a_leader(&mut self) -> Result<(), Violation> {
         let leader = if self.rng.below(3) == 0 { self.world.leader() } else { self.world.region_leader() };
@@ -78,6 +78,8 @@ impl ScenarioRun<'_> {
             self.hold_link(leader, other, REQUEST_TIME);
             self.read_at(other)?;
         }
+        // With three voters, only this read needs answers of the followers.
+        self.read_at(leader)?;
         self.run_for(REQUEST_TIME)?;
         let pause = self.millis(500, 3_000);
         self.world.pause_process(leader, pause);
