@@ -2,6 +2,7 @@
 
 mod entry;
 mod length_reports;
+mod listing;
 mod region_queue;
 mod sender;
 mod shares;
@@ -21,7 +22,6 @@ use hivemind_core::groups::AccessError;
 use hivemind_core::keys::hash;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, StreamName};
-use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, SITES};
 use hivemind_core::wire::region::RegionName;
@@ -32,6 +32,7 @@ use tokio::time::timeout;
 
 use self::entry::{Caller, Entry, SealedCredential, SetAside};
 use self::length_reports::{Reports, report_lengths};
+pub use self::listing::Selection;
 use self::region_queue::{Lengths, RegionQueue, total};
 use self::sender::Sender;
 use self::store::{Fate, NewEvents, Shortage};
@@ -41,9 +42,6 @@ use crate::outbox::{FOLDER, QUEUE_FOLDER};
 
 /// The default of the maximum size of the events for one region, in bytes.
 pub(crate) const DEFAULT_MAX_BYTES: u64 = 256 << 20;
-/// A page of the events that are set aside ends at this number, or at this size of their subjects and bodies.
-const PAGE_EVENTS: usize = 1_000;
-const PAGE_BYTES: usize = 512 << 10;
 /// A host that leaves waits this long for the delivery of its events, and then for the report of the rest.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(3);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -78,27 +76,6 @@ impl Queues {
 
     fn regions(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Arc<RegionQueue>>> {
         self.regions.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// Selects events that are set aside. The default selects all.
-#[derive(Clone, Debug, Default)]
-pub struct Selection {
-    /// Only the event with this id.
-    pub id: Option<u128>,
-    /// Only those for this stream.
-    pub stream: Option<StreamName>,
-    /// Only the events that this credential has queued.
-    pub credential: Option<CredentialId>,
-}
-
-impl Selection {
-    fn includes(&self, item: &SetAside) -> bool {
-        let entry = item.entry.as_ref();
-        let credential = entry.and_then(|entry| entry.caller.credential.as_ref()).map(|sealed| sealed.id);
-        self.id.is_none_or(|id| entry.is_some_and(|entry| entry.id == id))
-            && self.stream.as_ref().is_none_or(|stream| entry.is_some_and(|entry| entry.stream == *stream))
-            && self.credential.is_none_or(|id| credential == Some(id))
     }
 }
 
@@ -264,11 +241,11 @@ impl<'a> EventQueue<'a> {
         for queue in self.all_queues() {
             let region = Arc::clone(&queue.region);
             let selection = selection.clone();
-            let (page, rest) = queue.run(move |store| page_of(store.set_aside()?, &region, &selection, skipped)).await?;
-            if !page.is_empty() {
-                return Ok(page);
+            let page = queue.run(move |store| store.page(&region, selection, skipped)).await?;
+            if !page.events.is_empty() {
+                return Ok(page.events);
             }
-            skipped = rest;
+            skipped = page.left_to_skip;
         }
         Ok(Vec::new())
     }
@@ -293,31 +270,4 @@ impl<'a> EventQueue<'a> {
         }
         Ok(count)
     }
-}
-
-/// Also returns how many events are still to be skipped.
-fn page_of(
-    items: impl Iterator<Item = io::Result<SetAside>>,
-    region: &str,
-    selection: &Selection,
-    mut skipped: u64,
-) -> io::Result<(Vec<SetAsideEvent>, u64)> {
-    let mut page = Vec::new();
-    let mut bytes = 0;
-    for item in items {
-        let item = item?;
-        if !selection.includes(&item) {
-            continue;
-        }
-        if skipped > 0 {
-            skipped -= 1;
-            continue;
-        }
-        bytes += item.entry.as_ref().map_or(0, |entry| entry.event.subject.as_str().len() + entry.event.body.len());
-        page.push(item.into_json(region));
-        if page.len() >= PAGE_EVENTS || bytes >= PAGE_BYTES {
-            break;
-        }
-    }
-    Ok((page, skipped))
 }

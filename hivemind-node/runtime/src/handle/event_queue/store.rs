@@ -14,6 +14,7 @@ use hivemind_types::bounded_map::BoundedMap;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::entry::{Caller, Entry, RequestProgress, SetAside};
+use super::listing::{Listing, Page, Selection};
 use super::shares::Shares;
 use crate::outbox::CheckedOutbox;
 
@@ -54,6 +55,8 @@ pub(super) enum Shortage {
 pub(super) struct Store {
     waiting: CheckedOutbox<Entry>,
     set_aside: CheckedOutbox<SetAside>,
+    /// The pass that has given the last page of `set_aside`.
+    listing: Option<Listing>,
     /// The last requests whose events do not wait any more.
     finished: CheckedOutbox<RequestProgress>,
     /// The numbers of queued events of the last requests.
@@ -76,6 +79,7 @@ impl Store {
         let mut store = Store {
             waiting: CheckedOutbox::open(folder.join("waiting"), budget)?,
             set_aside: CheckedOutbox::open(folder.join("set-aside"), budget)?,
+            listing: None,
             finished: CheckedOutbox::open(folder.join("requests"), budget)?,
             requests: BoundedMap::default(),
             next_id: u128::from_be_bytes(random),
@@ -218,8 +222,24 @@ impl Store {
         self.waiting.erase_if_empty()
     }
 
+    /// A page of the selected events that are set aside, without the first `skipped` ones.
+    pub(super) fn page(&mut self, region: &str, selection: Selection, skipped: u64) -> io::Result<Page> {
+        let mut listing = match self.listing.take() {
+            Some(listing) if listing.leads_to(&selection, self.set_aside.count(), skipped) => listing,
+            _ => {
+                let items = self.set_aside()?;
+                Listing::new(selection, self.set_aside.count(), items)
+            }
+        };
+        let page = listing.page(region, skipped)?;
+        self.listing = Some(listing);
+        Ok(page)
+    }
+
     /// The events that are set aside now, the oldest first.
-    pub(super) fn set_aside(&mut self) -> io::Result<impl Iterator<Item = io::Result<SetAside>> + use<>> {
+    fn set_aside(&mut self) -> io::Result<impl Iterator<Item = io::Result<SetAside>> + use<>> {
+        // Each removal begins here, so no listing shows a dropped event or keeps its file open.
+        self.listing = None;
         self.set_aside.verify()?;
         Ok(self.set_aside.items()?.map(|item| item.map(|item| item.unwrap_or_else(SetAside::damaged))))
     }
@@ -347,6 +367,34 @@ mod tests {
         assert_eq!(store.length(), QueueLength::new(2, 0));
         store.confirm(&entries).unwrap();
         assert_eq!((store.length(), store.shortage), (QueueLength::new(0, 0), None));
+    }
+
+    #[test]
+    fn the_pages_of_a_listing_check_the_files_once_and_follow_each_change() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut store = Store::open(folder.path(), &DiskBudget::default()).unwrap();
+        let numbered = |number: u32| SetAside { reason: number.to_string(), entry: None };
+        store.set_aside.add(&Vec::from_iter((0..2_500).map(numbered))).unwrap();
+        let first_of_page = |store: &mut Store, skipped| store.page("eu", Selection::default(), skipped).unwrap().events.remove(0).reason;
+
+        assert_eq!(first_of_page(&mut store, 0), "0");
+        // Each check of the files writes this one again.
+        let mark = folder.path().join("set-aside/end");
+        std::fs::remove_file(&mark).unwrap();
+        assert_eq!(first_of_page(&mut store, 1_000), "1000");
+        assert_eq!(first_of_page(&mut store, 2_100), "2100");
+        assert_eq!(store.page("eu", Selection::default(), 2_507).unwrap().left_to_skip, 7);
+        assert!(!mark.exists());
+        assert_eq!(first_of_page(&mut store, 5), "5");
+        assert!(mark.exists());
+
+        store.review(|item| if item.reason == "0" { Fate::Dropped } else { Fate::Stays(item) }).unwrap();
+        store.set_aside.add(&[numbered(2_500)]).unwrap();
+        assert_eq!(first_of_page(&mut store, 2_000), "2001");
+        store.set_aside.add(&[numbered(2_501)]).unwrap();
+        assert_eq!(first_of_page(&mut store, 2_500), "2501");
+        let other = Selection { id: Some(1), ..Selection::default() };
+        assert_eq!(store.page("eu", other, 3_000).unwrap().left_to_skip, 3_000);
     }
 
     #[test]
