@@ -18,6 +18,8 @@ use crate::error::CliError;
 
 /// The daemon ignores hidden files.
 const LEDGER_FILE: &str = ".consul-import.json";
+/// The files are written in at most this many groups, because each group rewrites the whole ledger.
+const MAX_GROUPS: usize = 16;
 
 pub(super) struct HostFiles {
     folder: PathBuf,
@@ -113,27 +115,20 @@ impl HostFiles {
     /// Takes out the texts that the daemon would refuse, and returns their ids with the reasons. One invalid file would stop all others.
     pub(super) fn remove_invalid(&self, texts: &mut BTreeMap<String, String>) -> Result<BTreeMap<String, String>, CliError> {
         let trial = tempfile::tempdir().map_err(|error| failure("create a folder in", &std::env::temp_dir(), &error))?;
-        let mut drafts = BTreeMap::new();
+        let mut drafts = Vec::new();
         for (id, text) in texts.iter() {
             let path = trial.path().join(self.name_of(id));
             std::fs::write(&path, text).map_err(|error| failure("write", &path, &error))?;
-            drafts.insert(id.clone(), path);
+            drafts.push((id.clone(), path));
         }
-        let mut accepted = self.other_files(texts)?;
+        let others = self.other_files(texts)?;
         let check = |paths: &[PathBuf]| check_merged(paths, &self.host, &self.rules).errors;
-        let known_errors = check(&accepted);
+        let known_errors = check(&others);
         let first_new_error = |paths: &[PathBuf]| check(paths).into_iter().find(|error| !known_errors.contains(error));
         let mut obstacles = BTreeMap::new();
-        if first_new_error(&[accepted.clone(), drafts.values().cloned().collect()].concat()).is_none() {
-            return Ok(obstacles);
-        }
-        for (id, path) in drafts {
-            accepted.push(path);
-            if let Some(error) = first_new_error(&accepted) {
-                accepted.pop();
-                texts.remove(&id);
-                obstacles.insert(id, format!("its host file would be invalid: {}: {}", error.key, error.problem));
-            }
+        for (id, error) in refused_drafts(others, &drafts, first_new_error) {
+            texts.remove(id);
+            obstacles.insert(id.to_owned(), format!("its host file would be invalid: {}: {}", error.key, error.problem));
         }
         Ok(obstacles)
     }
@@ -160,15 +155,24 @@ impl HostFiles {
         if !self.writes.is_empty() {
             std::fs::create_dir_all(&self.folder).map_err(|error| failure("create", &self.folder, &error))?;
         }
-        for (path, text, decision) in std::mem::take(&mut self.writes) {
-            self.ledger.announce(&decision, 0);
+        let writes = std::mem::take(&mut self.writes);
+        for group in writes.chunks(writes.len().div_ceil(MAX_GROUPS).max(1)) {
+            for (_, _, decision) in group {
+                self.ledger.announce(decision, 0);
+            }
             self.ledger.save(&cluster.client).await?;
-            let written = match text {
-                Some(text) => self.write(&path, &text),
-                None => hivemind_atomic_file::remove(&path),
-            };
-            written.map_err(|error| failure("write", &path, &error))?;
-            self.ledger.confirm(&decision);
+            for (path, text, decision) in group {
+                let written = match text {
+                    Some(text) => self.write(path, text),
+                    None => hivemind_atomic_file::remove(path),
+                };
+                if let Err(error) = written {
+                    // The files before this one are confirmed if possible. The first error says more than a second one.
+                    let _ = self.ledger.save(&cluster.client).await;
+                    return Err(failure("write", path, &error));
+                }
+                self.ledger.confirm(decision);
+            }
         }
         self.ledger.save(&cluster.client).await
     }
@@ -179,5 +183,47 @@ impl HostFiles {
         replacement.file().write_all(text.as_bytes())?;
         fchown(replacement.file(), Some(self.data_folder.metadata()?.uid()), None)?;
         replacement.commit().map(drop)
+    }
+}
+
+/// The ids of the drafts that have an error together with the files before them. Each check reads all files, so this halves the drafts.
+fn refused_drafts<E>(
+    mut accepted: Vec<PathBuf>,
+    drafts: &[(String, PathBuf)],
+    mut first_error: impl FnMut(&[PathBuf]) -> Option<E>,
+) -> Vec<(&str, E)> {
+    let mut refused = Vec::new();
+    let mut groups = vec![drafts];
+    while let Some(group) = groups.pop() {
+        accepted.extend(group.iter().map(|(_, path)| path.clone()));
+        let Some(error) = first_error(&accepted) else { continue };
+        accepted.truncate(accepted.len() - group.len());
+        match group {
+            [] => {}
+            [(id, _)] => refused.push((id.as_str(), error)),
+            _ => {
+                let (first, second) = group.split_at(group.len() / 2);
+                groups.extend([second, first]);
+            }
+        }
+    }
+    refused
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn few_checks_find_the_later_of_two_conflicting_drafts_among_a_thousand() {
+        let drafts = Vec::from_iter((0..1_000).map(|number: u32| (number.to_string(), PathBuf::from(number.to_string()))));
+        let conflicting = ["100", "700"].map(PathBuf::from);
+        let mut checks = 0;
+        let refused = refused_drafts(Vec::new(), &drafts, |paths| {
+            checks += 1;
+            conflicting.iter().all(|path| paths.contains(path)).then_some("conflict")
+        });
+        assert_eq!(refused, [("700", "conflict")]);
+        assert!(checks <= 21, "{checks}");
     }
 }

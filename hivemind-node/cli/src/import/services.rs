@@ -30,19 +30,41 @@ struct Service {
 }
 
 /// The services and checks in the files of the agent.
+#[derive(Default)]
 pub(super) struct Services {
     by_id: BTreeMap<String, Service>,
-    checks: Vec<Check>,
+    /// By the position of their definition in the files.
+    checks: BTreeMap<usize, Check>,
+    /// The position of each check, by its id.
+    positions: BTreeMap<String, usize>,
+    /// The positions of the checks of each instance. Those under `None` count for all.
+    positions_by_instance: BTreeMap<Option<String>, Vec<usize>>,
+}
+
+/// The checks that only the running agent has. Each map has the id of the first such check of an instance, or of the empty one for all.
+#[derive(Default)]
+struct OtherChecks<'a> {
+    failing: BTreeMap<&'a str, &'a str>,
+    /// They are in a file of the agent that the import has not read.
+    unread: BTreeMap<&'a str, &'a str>,
+}
+
+/// The first check in a map of [`OtherChecks`] that counts for an instance.
+fn check_for<'a>(checks: &BTreeMap<&str, &'a str>, instance: &str) -> Option<&'a str> {
+    checks.get(instance).into_iter().chain(checks.get("")).copied().min()
 }
 
 impl Services {
     pub(super) fn translate(files: &AgentFiles) -> Result<Self, CliError> {
-        let mut all = Services { by_id: BTreeMap::new(), checks: Vec::new() };
+        let mut all = Services::default();
         for Definition { file, fields } in files.services.iter().cloned() {
             all.add_service(fields).map_err(|reason| invalid(&file, &reason))?;
         }
         for Definition { file, fields } in files.checks.iter().cloned() {
             all.add_check(Check::of_file(fields).map_err(|reason| invalid(&file, &reason))?);
+        }
+        for (position, check) in &all.checks {
+            all.positions_by_instance.entry(check.instance.clone()).or_default().push(*position);
         }
         Ok(all)
     }
@@ -67,41 +89,46 @@ impl Services {
 
     /// As in Consul, a check replaces an earlier one with its id.
     fn add_check(&mut self, mut check: Check) {
-        if let Some(earlier) = self.checks.iter().position(|earlier| earlier.id == check.id) {
-            self.checks.remove(earlier);
+        let position = self.checks.last_key_value().map_or(0, |(last, _)| last + 1);
+        if let Some(earlier) = self.positions.insert(check.id.clone(), position) {
+            self.checks.remove(&earlier);
             check.differences.push("It has several definitions, and the last one counts".to_owned());
         }
-        self.checks.push(check);
+        self.checks.insert(position, check);
     }
 
     fn checks_of(&self, id: &str) -> impl Iterator<Item = &Check> {
-        self.checks.iter().filter(move |check| check.instance.as_ref().is_none_or(|instance| instance == id))
+        let lists = [None, Some(id.to_owned())].map(|instance| self.positions_by_instance.get(&instance));
+        let positions: BTreeSet<&usize> = lists.into_iter().flatten().flatten().collect();
+        positions.into_iter().map(|position| &self.checks[position])
     }
 
     /// Why a service gets no file. Without one of its checks, it would be in DNS while it is dead.
-    fn obstacle(&self, service: &Service, site: &Site) -> Option<String> {
+    fn obstacle(&self, service: &Service, others: &OtherChecks<'_>) -> Option<String> {
         if let Some(check) = self.checks_of(&service.id).find(|check| check.obstacle.is_some()) {
             return Some(format!("its check {} cannot move; replace that, and run the import again", check.id));
         }
-        let mut failing = site.own_checks.values().filter(|check| check.status() == HealthStatus::Failing && !self.has_check(&check.id));
-        if let Some(check) = failing.find(|check| check.instance.is_empty() || check.instance == service.id) {
-            return Some(format!(
-                "it would pass here, but fails in Consul by {}, which is in no file; end that, and run the import again",
-                check.id
-            ));
+        if let Some(check) = check_for(&others.failing, &service.id) {
+            return Some(format!("it would pass here, but fails in Consul by {check}, which is in no file; end that, and run the import again"));
         }
         service.obstacle.clone()
     }
 
-    /// A check of a service in a file of the agent that the import has not read.
-    fn unread_check<'a>(&self, id: &str, site: &'a Site) -> Option<&'a str> {
-        let mut of_service = site.own_checks.values().filter(|check| check.instance.is_empty() || check.instance == id);
-        let unread = of_service.find(|check| !self.has_check(&check.id) && site.agent.has_check_in_files(&check.id))?;
-        Some(&unread.id)
+    fn other_checks<'a>(&self, site: &'a Site) -> OtherChecks<'a> {
+        let mut others = OtherChecks::default();
+        for check in site.own_checks.values().filter(|check| !self.has_check(&check.id)) {
+            if check.status() == HealthStatus::Failing {
+                others.failing.entry(&check.instance).or_insert(&check.id);
+            }
+            if site.agent.has_check_in_files(&check.id) {
+                others.unread.entry(&check.instance).or_insert(&check.id);
+            }
+        }
+        others
     }
 
     fn has_check(&self, id: &str) -> bool {
-        self.checks.iter().any(|check| check.id == id)
+        self.positions.contains_key(id)
     }
 
     fn file_text(&self, service: &Service) -> String {
@@ -115,17 +142,18 @@ impl Services {
 
     /// Decides what happens to each host file. `files` is `None` if this machine has no folder for them.
     pub(super) fn plan(&self, site: &Site, mut files: Option<&mut HostFiles>, gaps: &mut Gaps, plan: &mut Plan) -> Result<(), CliError> {
+        let others = self.other_checks(site);
         let mut obstacles = BTreeMap::new();
         let mut texts = BTreeMap::new();
         for (id, service) in &self.by_id {
             // An earlier import may have written the file with that check, so the file stays.
-            if let Some(check) = self.unread_check(id, site) {
+            if let Some(check) = check_for(&others.unread, id) {
                 gaps.add(&site.agent.node_name, id, "the import has not read all its checks");
                 plan.add(Kind::Service, id, Verdict::CannotMove, format!("it needs the check {check}, and {IN_OTHER_FILE}"));
                 continue;
             }
             let no_folder = || files.is_none().then(|| "run the import on the host of the agent, which needs the role host".to_owned());
-            match self.obstacle(service, site).or_else(no_folder) {
+            match self.obstacle(service, &others).or_else(no_folder) {
                 Some(obstacle) => drop(obstacles.insert(id.clone(), obstacle)),
                 None => drop(texts.insert(id.clone(), self.file_text(service))),
             }
@@ -180,7 +208,7 @@ impl Services {
     }
 
     fn plan_checks(&self, moved: &BTreeSet<String>, plan: &mut Plan) {
-        for check in &self.checks {
+        for check in self.checks.values() {
             let mut differences = check.differences.clone();
             let action = match (&check.obstacle, &check.instance) {
                 (Some(obstacle), _) => Err(obstacle.clone()),

@@ -1,15 +1,18 @@
 //! Parses the files and policies of Consul, which are in version 1 of HCL.
 //!
 //! The library knows only version 2. That has no quoted keys in blocks, no blocks in lists, and only one key on a line, and it evaluates
-//! `${…}`. So the text is first rewritten as one object of version 2: `key "a" { … }` becomes `[7, "key", "a"] = { … }`. The number keeps
-//! repeated keys apart.
+//! `${…}`. So the text is first rewritten as nested lists of version 2: `{ key "a" { … } }` becomes `[object, ["key", "a"], [object, …]]`.
+//! An object of the library would lose repeated keys, and compare each new key with all others.
 
-use hcl_edit::expr::{Expression, ObjectKey, UnaryOperator};
+use hcl_edit::expr::{Expression, UnaryOperator};
 use hcl_edit::template::Element;
 use serde_json::{Map, Value};
 
 /// The most labels that a block may have. Each is a level of the result, which is read recursively. Consul's blocks have one or two.
 const MAX_LABELS: usize = 16;
+
+/// Begins the list that stands for an object. No value of the source becomes a variable.
+const OBJECT_START: &str = "[object,";
 
 /// Parses HCL, or the JSON that HCL accepts. A repeated key has the list of its values.
 ///
@@ -52,7 +55,7 @@ struct Rewriter {
 
 impl Rewriter {
     fn rewrite(source: &str) -> Result<Self, String> {
-        let mut rewriter = Rewriter { text: "{".to_owned(), lines: Vec::new(), places: vec![Place::Key] };
+        let mut rewriter = Rewriter { text: OBJECT_START.to_owned(), lines: Vec::new(), places: vec![Place::Key] };
         let mut rest = source.trim_end();
         if rest.trim_start().starts_with('{') {
             rewriter.text.clear();
@@ -76,7 +79,7 @@ impl Rewriter {
         if is_json {
             rewriter.text.pop();
         } else {
-            rewriter.text.push('}');
+            rewriter.text.push(']');
         }
         Ok(rewriter)
     }
@@ -89,12 +92,11 @@ impl Rewriter {
             (Place::Key | Place::Item, ",") => {}
             (Place::Key, "}") | (Place::Item, "]") if is_nested => {
                 self.places.pop();
-                self.text += token;
-                self.text.push(',');
+                self.text += "],";
             }
             (Place::Key, _) if is_scalar => {
                 *place = Place::AfterKey { labels: 0 };
-                self.text += &format!("[{},{}", self.lines.len(), quoted(token));
+                self.text += &format!("[{}", quoted(token));
             }
             (Place::AfterKey { labels }, _) if is_scalar && labels < MAX_LABELS => {
                 *place = Place::AfterKey { labels: labels + 1 };
@@ -102,7 +104,7 @@ impl Rewriter {
             }
             (Place::AfterKey { .. }, "=" | ":" | "{") => {
                 *place = Place::Value;
-                self.text += "]=";
+                self.text += "],";
                 if token == "{" {
                     return self.push(token);
                 }
@@ -124,7 +126,7 @@ impl Rewriter {
         let value = match token {
             "{" | "[" => {
                 self.places.push(if token == "{" { Place::Key } else { Place::Item });
-                self.text += token;
+                self.text += if token == "{" { OBJECT_START } else { token };
                 return Ok(());
             }
             "true" | "false" | "null" => token.to_owned(),
@@ -223,17 +225,17 @@ fn value_of(expression: &Expression) -> Result<Value, String> {
             let parts = heredoc.template.iter().map(|element| Element::as_literal(element).map(|text| text.as_str()));
             parts.collect::<Option<String>>().ok_or_else(unknown)?.into()
         }
-        Expression::Array(items) => items.iter().map(value_of).collect::<Result<_, _>>()?,
-        Expression::Object(entries) => {
+        Expression::Array(items) if matches!(items.get(0), Some(Expression::Variable(_))) => {
             let mut fields = Map::new();
-            for (key, value) in entries.iter() {
-                let ObjectKey::Expression(key) = key else { return Err(unknown()) };
+            let mut parts = items.iter().skip(1);
+            while let Some(key) = parts.next() {
                 let key = value_of(key)?;
                 let names: Vec<&str> = key.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-                insert(&mut fields, &names, value_of(value.expr())?);
+                insert(&mut fields, &names, value_of(parts.next().ok_or_else(unknown)?)?);
             }
             Value::Object(fields)
         }
+        Expression::Array(items) => items.iter().map(value_of).collect::<Result<_, _>>()?,
         _ => return Err(unknown()),
     })
 }
