@@ -24,6 +24,18 @@ pub struct MergedHost {
     files: BTreeMap<PathBuf, Result<ParsedFile, Vec<HostFileError>>>,
     active: ActiveVersion,
     reported: ReportedErrors,
+    /// The last successful `merge_with`, until any file changes. A registration tries its file out, stores it, and then sets it.
+    trial: Option<Box<Trial>>,
+}
+
+/// A content of one file, and the host with it.
+#[derive(Debug)]
+#[cfg_attr(not(feature = "io"), allow(dead_code, reason = "only the role tries files out"))]
+struct Trial {
+    path: PathBuf,
+    content: FileContent,
+    parsed: ParsedFile,
+    merged: HostDefinition,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -39,7 +51,7 @@ enum ActiveVersion {
 impl MergedHost {
     /// Creates the host `name`, before any file is read.
     pub fn new(name: NodeName, rules: HostFileRules) -> Self {
-        MergedHost { name, rules, files: BTreeMap::new(), active: ActiveVersion::Unknown, reported: ReportedErrors::default() }
+        MergedHost { name, rules, files: BTreeMap::new(), active: ActiveVersion::Unknown, reported: ReportedErrors::default(), trial: None }
     }
 
     /// The active version, if the files have been valid together.
@@ -62,13 +74,19 @@ impl MergedHost {
 
     /// Like [`update`](Self::update), but accepts any file name.
     pub(crate) fn update_all(&mut self, read: BTreeMap<PathBuf, FileContent>, removed: &BTreeSet<PathBuf>) -> FolderUpdate {
+        self.trial = None;
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
             let parsed = content.bytes(&path).and_then(|bytes| ParsedFile::parse(&path, bytes, &self.name, &self.rules));
             self.files.insert(path, parsed);
         }
+        self.activate(self.merge())
+    }
+
+    /// Continues with the result of merging the present files.
+    fn activate(&mut self, merged: Result<HostDefinition, Vec<HostFileError>>) -> FolderUpdate {
         let mut change = FolderUpdate::default();
-        let errors = match self.merge() {
+        let errors = match merged {
             Ok(host) => {
                 let version = if self.files.is_empty() { ActiveVersion::Empty } else { ActiveVersion::Host(Box::new(host)) };
                 if version != self.active {
@@ -113,6 +131,7 @@ impl MergedHost {
     /// Adds a file from outside the folder. The next update merges it with the others.
     #[cfg(feature = "io")]
     pub(crate) fn add_file(&mut self, path: &Path, content: &FileContent) {
+        self.trial = None;
         let parsed = content.bytes(path).and_then(|bytes| ParsedFile::parse(path, bytes, &self.name, &self.rules));
         self.files.insert(path.to_owned(), parsed);
     }
@@ -120,6 +139,13 @@ impl MergedHost {
     /// Replaces a file outside the folder, or removes it.
     #[cfg(feature = "io")]
     pub(crate) fn set_file(&mut self, path: &Path, content: Option<&FileContent>) -> FolderUpdate {
+        if let Some(trial) = self.trial.take()
+            && trial.path == path
+            && Some(&trial.content) == content
+        {
+            self.files.insert(trial.path, Ok(trial.parsed));
+            return self.activate(Ok(trial.merged));
+        }
         match content {
             Some(content) => self.add_file(path, content),
             None => drop(self.files.remove(path)),
@@ -141,10 +167,13 @@ impl MergedHost {
             self.add_file(path, content);
         }
         let merged = self.merge();
-        match before {
+        let tried = match before {
             Some(before) => self.files.insert(path.to_owned(), before),
             None => self.files.remove(path),
         };
+        if let (Some(content), Some(Ok(parsed)), Ok(merged)) = (content, tried, &merged) {
+            self.trial = Some(Box::new(Trial { path: path.to_owned(), content: content.clone(), parsed, merged: merged.clone() }));
+        }
         merged
     }
 
@@ -153,5 +182,29 @@ impl MergedHost {
     pub(crate) fn location_of(&self, service: &ServiceKey, except: &Path) -> Option<String> {
         let others = self.files.iter().filter(|(path, _)| *path != except);
         others.filter_map(|(_, file)| file.as_ref().ok()).find_map(|file| file.location_of(service))
+    }
+}
+
+#[cfg(feature = "io")]
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn service(name: &str) -> FileContent {
+        FileContent::Bytes(format!("[[service]]\nname = \"{name}\"\nport = 80\n").into_bytes())
+    }
+
+    #[test]
+    fn a_trial_counts_only_for_the_same_content_and_the_same_other_files() {
+        let mut host = MergedHost::new(NodeName::new("web1").unwrap(), HostFileRules::new("hive.").unwrap());
+        let path = Path::new("registered.toml");
+        let names = |update: FolderUpdate| Vec::from_iter(update.changed[0].services.entries.iter().map(|entry| entry.name.clone()));
+        for (tried, stored) in [("a", "a"), ("b", "c")] {
+            host.merge_with(path, Some(&service(tried))).unwrap();
+            assert_eq!(names(host.set_file(path, Some(&service(stored)))), [stored]);
+        }
+        host.merge_with(path, Some(&service("d"))).unwrap();
+        host.update_all(BTreeMap::from([("edited.toml".into(), service("e"))]), &BTreeSet::new());
+        assert_eq!(names(host.set_file(path, Some(&service("d")))), ["e", "d"]);
     }
 }

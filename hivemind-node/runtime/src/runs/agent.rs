@@ -32,6 +32,8 @@ use crate::rollout_messages::{RolloutReply, RolloutRequest};
 /// The time between two looks at the methods, and between two looks while no command can run.
 const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);
 const FAILED_DESCRIBE_INTERVAL: Duration = Duration::from_secs(2);
+/// A description names all services. So a host pauses this long for each instance, and describes a series of registrations together.
+const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(500);
 /// The pauses after the cluster did not accept the description.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
 /// The number of runs whose executor is remembered.
@@ -179,6 +181,7 @@ async fn describe_host(
             }
             (accepted, backoff) = (current, RETRIES);
         }
+        sleep(PAUSE_PER_INSTANCE * u32::try_from(services.entries.len()).expect("decoding limits the instances")).await;
         tokio::select! {
             _ = methods.changed() => {}
             _ = node.wait_for_status(|new| new.machine.own_seq != status.machine.own_seq) => {}

@@ -32,11 +32,12 @@ pub(super) struct Rank {
     pub(super) is_kept: bool,
 }
 
-pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId) -> Vec<Candidate> {
+/// `host` is the node as [`CatalogHost::seen_from`] gives it.
+pub(super) fn of_host(viewpoint: Viewpoint<'_>, node: NodeId, host: Option<&CatalogHost>) -> Vec<Candidate> {
     let view = viewpoint.view();
     let mut candidates = BTreeMap::new();
-    if let Some(host) = CatalogHost::seen_from(viewpoint, node) {
-        let all = host.instances().map(|instance| candidate(view, node, &host, instance));
+    if let Some(host) = host {
+        let all = host.instances().map(|instance| candidate(view, node, host, instance));
         candidates.extend(all.map(|candidate| (candidate.key.clone(), candidate)));
     }
     if let Some(silent) = SilentHost::of(viewpoint, node) {

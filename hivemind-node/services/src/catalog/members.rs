@@ -35,9 +35,14 @@ pub fn state(view: &View, node: NodeId) -> MemberState {
 
 /// Like [`member_json`], with the site and the labels. A member is not cut off for the hosts of its own site.
 pub fn located_member(view: &View, member: &MemberInfo) -> Located<Member> {
+    located(view, member, CatalogHost::of(view, member.node).as_ref())
+}
+
+/// Like [`located_member`], for a caller that has decoded the host already.
+pub(super) fn located(view: &View, member: &MemberInfo, host: Option<&CatalogHost>) -> Located<Member> {
     let is_cut_off = view.cluster_state.is_cut_off(member.node) && view.has_failed(member.node);
-    let host = CatalogHost::of(view, member.node).or_else(|| CatalogHost::last_known(view, member.node));
-    Located::new(member_json(view, member), member.site(), is_cut_off).with_labels(host.as_ref().map(labels_of).unwrap_or_default())
+    let labels = host.map(labels_of).or_else(|| CatalogHost::last_known(view, member.node).as_ref().map(labels_of));
+    Located::new(member_json(view, member), member.site(), is_cut_off).with_labels(labels.unwrap_or_default())
 }
 
 /// The labels that a member publishes, or the metadata of a host outside the cluster.

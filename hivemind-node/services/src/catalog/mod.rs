@@ -40,9 +40,20 @@ pub struct Catalog {
     pub instances: OrdMap<String, Arc<InstanceDetail>>,
     /// By the same key. A kept instance of a host that is down is here even while it is not served, and so not listed.
     ranks: OrdMap<String, instances::Rank>,
+    /// With these, the removal of a host does not decode its config again.
+    keys: OrdMap<NodeId, Arc<HostKeys>>,
     clients: Clients,
     /// The sites that have had instances.
     sites: OrdSet<Option<String>>,
+}
+
+/// The keys of the instances of one host.
+#[derive(Debug, Default)]
+struct HostKeys {
+    /// Those in `ranks`.
+    ranked: Vec<String>,
+    /// Those of its last instances, if it is down.
+    down: Vec<String>,
 }
 
 /// Where the clients of a catalog are.
@@ -127,6 +138,7 @@ impl Catalog {
             with_down: OrdMap::new(),
             instances: OrdMap::new(),
             ranks: OrdMap::new(),
+            keys: OrdMap::new(),
             clients,
             sites: OrdSet::new(),
         };
@@ -154,22 +166,23 @@ impl Catalog {
 
     /// Removes hosts, and returns the names of their services.
     fn remove_hosts(&mut self, nodes: &BTreeSet<NodeId>) -> BTreeSet<String> {
-        let viewpoint = self.clients.viewpoint(&self.view);
         let mut services = BTreeSet::new();
         for &node in nodes {
             if let Some(member) = self.view.member(node) {
                 self.members.remove(member.name.as_str());
                 self.located.remove(member.name.as_str());
             }
-            for (key, _) in instances::of_down_host(viewpoint, node) {
-                self.with_down.remove(&key);
+            let Some(keys) = self.keys.remove(&node) else { continue };
+            for key in &keys.down {
+                self.with_down.remove(key);
             }
-            for former in instances::of_host(viewpoint, node) {
-                self.listed.remove(&former.key);
-                self.with_down.remove(&former.key);
-                self.instances.remove(&former.key);
-                self.ranks.remove(&former.key);
-                services.insert(former.listed.detail.instance.name.clone());
+            for key in &keys.ranked {
+                self.listed.remove(key);
+                self.with_down.remove(key);
+                self.instances.remove(key);
+                self.ranks.remove(key);
+                let (service, _) = key.split_once('/').expect("a key begins with its service");
+                services.insert(service.to_owned());
             }
         }
         services
@@ -180,18 +193,27 @@ impl Catalog {
         let viewpoint = self.clients.viewpoint(&self.view);
         let mut added = BTreeMap::new();
         for &node in nodes {
+            let host = CatalogHost::seen_from(viewpoint, node);
             if let Some(member) = self.view.member(node) {
-                let Located { item, cut_off, labels, .. } = located_member(&self.view, member);
+                let Located { item, cut_off, labels, .. } = members::located(&self.view, member, host.as_ref());
                 let item = Arc::new(item);
                 self.members.insert(member.name.to_string(), Arc::clone(&item));
                 self.located.insert(member.name.to_string(), Arc::new(Located::new(item, member.site(), cut_off).with_labels(labels)));
             }
-            self.with_down.extend(instances::of_down_host(viewpoint, node));
-            for candidate in instances::of_host(viewpoint, node) {
+            let mut keys = HostKeys::default();
+            for (key, listed) in instances::of_down_host(viewpoint, node) {
+                keys.down.push(key.clone());
+                self.with_down.insert(key, listed);
+            }
+            for candidate in instances::of_host(viewpoint, node, host.as_ref()) {
+                keys.ranked.push(candidate.key.clone());
                 services.insert(candidate.listed.detail.instance.name.clone());
                 self.ranks.insert(candidate.key.clone(), candidate.rank);
                 self.sites.insert(candidate.listed.site.clone());
                 added.insert(candidate.key, candidate.listed);
+            }
+            if !keys.ranked.is_empty() || !keys.down.is_empty() {
+                self.keys.insert(node, Arc::new(keys));
             }
         }
         for service in services {

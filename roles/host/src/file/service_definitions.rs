@@ -14,6 +14,11 @@ pub(crate) struct ServiceDefinitions {
 }
 
 impl ServiceDefinitions {
+    #[cfg(feature = "io")]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.entries.is_empty() && self.checks.is_empty()
+    }
+
     /// These services, and then those of another source.
     #[cfg(feature = "io")]
     pub(crate) fn and(&self, other: &ServiceDefinitions) -> Self {

@@ -10,6 +10,7 @@ mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::SectionError;
@@ -52,7 +53,7 @@ pub(crate) struct OwnServices {
     host_resume_keeps_reports: bool,
     pub(crate) registered_file: RegisteredFile,
     /// The services of the host files. `None` while these have never been valid.
-    in_files: Option<ServiceDefinitions>,
+    in_files: Option<Arc<ServiceDefinitions>>,
     registrations: Registrations,
     reports: Reports,
     /// The time of each report in the store.
@@ -141,8 +142,14 @@ impl OwnServices {
         let _ = timeout(FIRST_RESULTS, self.checks.first_results(&self.registrations.with_id)).await;
     }
 
-    fn all(&self) -> ServiceDefinitions {
-        self.in_files.as_ref().unwrap_or(&ServiceDefinitions::default()).and(&self.registrations.with_id)
+    /// Most hosts have only one source of services, which then needs no copy.
+    fn all(&self) -> Arc<ServiceDefinitions> {
+        let with_id = &self.registrations.with_id;
+        match &self.in_files {
+            Some(in_files) if with_id.is_empty() => Arc::clone(in_files),
+            Some(in_files) if !in_files.is_empty() => Arc::new(in_files.and(with_id)),
+            _ => Arc::clone(with_id),
+        }
     }
 
     /// See [`HealthChecks::to_publish`] and [`HealthChecks::hold_back`].
@@ -168,7 +175,7 @@ impl OwnServices {
         let limit = if self.has_reserves { ServicesSize::FOR_HOST_FILES } else { ServicesSize::LIMIT };
         check_services(&host.services.and(&self.registrations.with_id).without_results(), limit)?;
         self.store.save_last_valid(host).await;
-        self.in_files = Some(host.services.clone());
+        self.in_files = Some(Arc::new(host.services.clone()));
         if self.update_checks() {
             self.save_reports().await;
         }
@@ -237,7 +244,7 @@ impl OwnServices {
             policy: &self.policy,
             request,
             registered_file: &self.registered_file,
-            in_files: self.in_files.as_ref().unwrap_or(&no_files),
+            in_files: self.in_files.as_deref().unwrap_or(&no_files),
             before: &self.registrations,
             effects: Effects { registrations: self.registrations.clone(), ..Effects::default() },
         };
@@ -263,7 +270,7 @@ impl OwnServices {
         if !effects.edits.is_empty() {
             let edited = tables.insert(self.registered_file.tables()?);
             edited.edit(&effects.edits);
-            merged = self.registered_file.try_out(edited, watch).await?.map(|host| host.services);
+            merged = self.registered_file.try_out(edited, watch).await?.map(|host| Arc::new(host.services));
         }
         let next = &effects.registrations;
         // Programs often repeat their registrations.
@@ -328,7 +335,10 @@ impl OwnServices {
 
     /// The current instances that these registrations drain.
     fn drained(&self, registrations: &Registrations) -> BTreeSet<ServiceKey> {
-        let services = registrations.with_drains(HostServices::new(self.all().entries));
+        if registrations.drains.is_empty() && registrations.rollout_drains.is_empty() {
+            return BTreeSet::new();
+        }
+        let services = registrations.with_drains(HostServices::new(self.all().entries.clone()));
         services.entries.iter().filter(|entry| entry.drain.is_some()).map(ServiceEntry::key).collect()
     }
 

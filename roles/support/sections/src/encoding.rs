@@ -6,6 +6,7 @@
 //! | only its limits | the same, and each instance with newer options once more in the field `model`, which 0.1.1 ignores |
 //! | neither | [`COMPRESSED`], and the JSON of the model with DEFLATE (RFC 1951). 0.1.1 reports it as invalid |
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_types::ids::NodeId;
@@ -17,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{CheckState, HostServices, OutsideNode, RegistryHost, ServiceEntry, is_default};
-use crate::limits::{MAX_CHECK_OUTPUT, check_bytes};
+use crate::limits::{MAX_CHECK_OUTPUT, MAX_SERVICES, check_bytes};
 use crate::released::{Instance, InstanceList, RegisteredHost, RegisteredService};
 use crate::services_size::ServicesSize;
 use crate::{Section, SectionError, Service, ServiceSection};
@@ -138,10 +139,15 @@ pub fn size_of_services(services: &HostServices) -> ServicesSize {
 /// The first limit that the services exceed.
 pub fn check_services(services: &HostServices, limit: ServicesSize) -> Result<(), SectionError> {
     services.check_limits(limit)?;
-    for entry in &services.entries {
-        check_bytes("one service", to_json(entry).len(), SECTION_LIMIT)?;
+    let size = size_of_services(services);
+    let has_outputs = services.checks().any(|(_, check)| !check.health.output.is_empty());
+    // No service is larger than all of them together.
+    if has_outputs || size.text > SECTION_LIMIT {
+        for entry in &services.entries {
+            check_bytes("one service", to_json(entry).len(), SECTION_LIMIT)?;
+        }
     }
-    size_of_services(services).check(limit)
+    size.check(limit)
 }
 
 impl HostServices {
@@ -156,7 +162,7 @@ impl HostServices {
     /// Whether 0.1.1 accepts as many services, whatever their checks find.
     pub fn is_within_released_limits(&self) -> bool {
         let longest = self.with_outputs(&" ".repeat(MAX_CHECK_OUTPUT));
-        self.encode_plain().is_some() && to_json(&InstanceList::from(&longest)).len() <= RELEASED_LIST_LIMIT
+        self.encode_plain().is_some() && to_json(&InstanceList::from(&*longest)).len() <= RELEASED_LIST_LIMIT
     }
 
     /// Whether the fields of 0.1.1 say all about these services.
@@ -164,15 +170,23 @@ impl HostServices {
         PlainSection::new(self).into_model().as_ref() == Ok(self)
     }
 
-    fn with_outputs(&self, output: &str) -> Self {
+    fn with_outputs(&self, output: &str) -> Cow<'_, Self> {
+        if self.checks().all(|(_, check)| check.health.output == output) {
+            return Cow::Borrowed(self);
+        }
         let mut copy = self.clone();
         for check in copy.entries.iter_mut().flat_map(|entry| entry.checks.values_mut()).chain(copy.host_checks.values_mut()) {
             output.clone_into(&mut check.health.output);
         }
-        copy
+        Cow::Owned(copy)
     }
 
     fn encode_plain(&self) -> Option<Vec<u8>> {
+        // The conversion would fail too, but only at its end.
+        let services = self.entries.iter().filter(|entry| entry.is_service()).count();
+        if services.max(self.entries.len() - services) > MAX_SERVICES {
+            return None;
+        }
         let released = PlainSection::new(self).into_model().ok()?;
         // A client can choose an id that the released fields need for something else.
         if released.entries.len() != self.entries.len() || released.host_checks != self.host_checks {
@@ -292,7 +306,7 @@ mod tests {
         }
         let bytes = host.encode();
         assert!(bytes.len() <= SECTION_LIMIT);
-        assert!(HostServices::decode(&bytes).unwrap() == host.with_outputs(""));
+        assert!(HostServices::decode(&bytes).unwrap() == *host.with_outputs(""));
         assert_eq!(InstanceList::decode(&bytes).unwrap().instances.len(), 1000);
     }
 

@@ -10,10 +10,12 @@ use crate::dns_names::{DnsNameError, MAX_SERVICE_LABEL, parse_absolute, parse_la
 /// Names with the same label are one service.
 pub fn label(name: &str) -> String {
     let valid = |char: char| if char.is_ascii_alphanumeric() { char.to_ascii_lowercase() } else { '-' };
-    let label: String = name.chars().map(valid).take(MAX_SERVICE_LABEL).collect();
+    let mut label = String::with_capacity(name.len().min(MAX_SERVICE_LABEL));
+    label.extend(name.chars().map(valid).take(MAX_SERVICE_LABEL));
     match label.trim_matches('-') {
         "" => "unnamed".to_owned(),
-        label => label.to_owned(),
+        trimmed if trimmed.len() == label.len() => label,
+        trimmed => trimmed.to_owned(),
     }
 }
 
