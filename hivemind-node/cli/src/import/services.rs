@@ -109,7 +109,9 @@ impl Services {
             return Some(format!("its check {} cannot move; replace that, and run the import again", check.id));
         }
         if let Some(check) = check_for(&others.failing, &service.id) {
-            return Some(format!("it would pass here, but fails in Consul by {check}, which is in no file; end that, and run the import again"));
+            return Some(format!(
+                "it would pass here, but fails in Consul by {check}, which is in no file; end that, and run the import again"
+            ));
         }
         service.obstacle.clone()
     }
