@@ -107,7 +107,7 @@ impl<'a> Admission<'a> {
                 check_name(stream)?;
                 check_author(author, stream.as_str(), access)?;
                 // A repeated batch must get its first result.
-                if batch.is_some_and(|batch| self.data.batches.get(&batch).is_some()) {
+                if batch.is_some_and(|batch| self.data.batches.get(batch).is_some()) {
                     return Ok(());
                 }
                 self.room.check_record_sizes(stream, records).map_err(denied)?;

@@ -53,7 +53,7 @@ impl Applier<'_> {
             }
             Operation::DeleteStream { stream } => self.data.streams.delete(stream)?,
             Operation::Write { stream, records, author, batch } => {
-                if let Some(&(first, count)) = batch.and_then(|batch| self.data.batches.get(&batch)) {
+                if let Some((first, count)) = batch.and_then(|batch| self.data.batches.get(batch)) {
                     return written(first, count);
                 }
                 let author = self.data.last_author.share(&author);
@@ -165,22 +165,22 @@ impl Applier<'_> {
         if operation.is_renewal() {
             return self.decide(operation, now);
         }
-        if let Some(result) = self.data.receipts.result_of(step) {
+        let digest = step.digest();
+        if let Some(result) = self.data.receipts.result_of_attempt(digest, step.attempt) {
             return Ok(wire::mark_as_repeated(result));
         }
-        let receipt = match self.decide(operation, now) {
+        let (result, refused_attempt) = match self.decide(operation, now) {
             Ok(result) => {
                 if let Some(answer) = answer {
                     self.data.receipts.save_answer(step.request(), answer, false, now);
                 }
-                Receipt { result: result.as_slice().into(), refused_attempt: None }
+                (result, None)
             }
             // The client takes a refusal as final. So a delayed copy of its request must not succeed.
-            Err(Fault::Refused(error)) => Receipt { result: wire::encode_result(Err(error)).into(), refused_attempt: Some(step.attempt) },
+            Err(Fault::Refused(error)) => (wire::encode_result(Err(error)), Some(step.attempt)),
             Err(unreadable) => return Err(unreadable),
         };
-        let result = receipt.result.to_vec();
-        self.data.receipts.add(step, receipt, now);
+        self.data.receipts.add(digest, Receipt::new(&result, refused_attempt), now);
         Ok(result)
     }
 

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::time::Timestamp;
 
+use super::batches::Batches;
 use super::host_queues::HostQueues;
 use super::protected_logs::ProtectedLogs;
 use super::receipts::Receipts;
@@ -15,12 +15,6 @@ use crate::model::{Revision, StreamName};
 use crate::request::Rules;
 use crate::request::error::Fault;
 use crate::stream::Stream;
-
-/// The number of batches of which the outcome is remembered, to recognize a batch that a client sends again.
-const MAX_REMEMBERED_BATCHES: usize = 16_384;
-
-/// The first revision and the number of records of the last batches, by their ids.
-pub(crate) type Batches = BoundedMap<u128, (Revision, u32), MAX_REMEMBERED_BATCHES>;
 
 /// All that a snapshot of a region restores. No subject sees this type.
 #[derive(Clone, Debug)]

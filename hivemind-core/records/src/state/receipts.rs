@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::recent::Recent;
 use crate::model::{hash_of, hash_of_all};
@@ -17,7 +17,11 @@ const MAX_REMOVED: usize = 4_096;
 /// The leader lets old entries gather for this time, so that each does not need a command.
 const SWEEP_DELAY_MS: u64 = 10_000;
 /// Above this size of all receipts, the leader refuses new steps. Forgetting a receipt early would apply its command twice.
-const MAX_RECEIPT_BYTES: u64 = 128 << 20;
+const MAX_RECEIPT_BYTES: u64 = 256 << 20;
+/// Above this size of all receipts, no further answer stays with them. All versions must agree on it.
+const ROOM_FOR_ANSWERS_BYTES: u64 = 128 << 20;
+/// A result of up to this size needs no allocation. The result of a write is shorter.
+const SHORT_RESULT_BYTES: usize = 22;
 /// The maximum size of an answer that stays with the receipts.
 const MAX_LASTING_ANSWER_BYTES: usize = 4 << 10;
 
@@ -54,17 +58,61 @@ impl Retention {
     }
 }
 
+/// An encoded result. A million small allocations that last a minute would fragment the heap, and slow down each snapshot.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "Vec<u8>")]
+enum ResultBytes {
+    Short { length: u8, bytes: [u8; SHORT_RESULT_BYTES] },
+    Long(Arc<[u8]>),
+}
+
+impl ResultBytes {
+    fn new(result: &[u8]) -> Self {
+        if result.len() > SHORT_RESULT_BYTES {
+            return ResultBytes::Long(result.into());
+        }
+        let mut bytes = [0; SHORT_RESULT_BYTES];
+        bytes[..result.len()].copy_from_slice(result);
+        ResultBytes::Short { length: result.len() as u8, bytes }
+    }
+
+    fn as_slice(&self) -> &[u8] {
+        match self {
+            ResultBytes::Short { length, bytes } => &bytes[..usize::from(*length)],
+            ResultBytes::Long(bytes) => bytes,
+        }
+    }
+}
+
+impl From<Vec<u8>> for ResultBytes {
+    fn from(result: Vec<u8>) -> Self {
+        ResultBytes::new(&result)
+    }
+}
+
+impl Serialize for ResultBytes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(self.as_slice())
+    }
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Receipt {
     /// It has revisions, but no values.
-    pub(crate) result: Arc<[u8]>,
+    result: ResultBytes,
     /// Set if the command was refused.
-    pub(crate) refused_attempt: Option<u32>,
+    refused_attempt: Option<u32>,
+}
+
+impl Receipt {
+    pub(crate) fn new(result: &[u8], refused_attempt: Option<u32>) -> Self {
+        Receipt { result: ResultBytes::new(result), refused_attempt }
+    }
 }
 
 impl AsRef<[u8]> for Receipt {
     fn as_ref(&self) -> &[u8] {
-        &self.result
+        self.result.as_slice()
     }
 }
 
@@ -84,12 +132,17 @@ impl Receipts {
 
     /// The result of a step that must not be applied again.
     pub(crate) fn result_of(&self, step: &RequestStep) -> Option<&[u8]> {
-        let receipt = self.steps.get(step.digest())?;
-        receipt.refused_attempt.is_none_or(|refused| step.attempt <= refused).then_some(&receipt.result)
+        self.result_of_attempt(step.digest(), step.attempt)
     }
 
-    pub(crate) fn add(&mut self, step: &RequestStep, receipt: Receipt, now: Timestamp) {
-        self.steps.insert(step.digest(), self.time(now), receipt);
+    /// Like [`Receipts::result_of`], for a caller that has the digest of the step.
+    pub(crate) fn result_of_attempt(&self, digest: u128, attempt: u32) -> Option<&[u8]> {
+        let receipt = self.steps.get(digest)?;
+        receipt.refused_attempt.is_none_or(|refused| attempt <= refused).then_some(receipt.result.as_slice())
+    }
+
+    pub(crate) fn add(&mut self, digest: u128, receipt: Receipt, now: Timestamp) {
+        self.steps.insert(digest, self.time(now), receipt);
         self.sweep(now);
     }
 
@@ -111,7 +164,7 @@ impl Receipts {
     }
 
     pub(crate) fn answer_to(&self, request: &RequestKey) -> Option<Bytes> {
-        let lasting = self.steps.get(request.digest()).map(|receipt| Bytes::copy_from_slice(&receipt.result));
+        let lasting = self.steps.get(request.digest()).map(|receipt| Bytes::copy_from_slice(receipt.result.as_slice()));
         lasting.or_else(|| self.contents.get(request.digest()).cloned())
     }
 
@@ -120,10 +173,10 @@ impl Receipts {
         if self.answer_to(request).is_some() {
             return false;
         }
-        if has_values || answer.len() > MAX_LASTING_ANSWER_BYTES || self.is_full() {
+        if has_values || answer.len() > MAX_LASTING_ANSWER_BYTES || self.steps.bytes() >= ROOM_FOR_ANSWERS_BYTES {
             self.contents.insert(request.digest(), self.time(now), answer);
         } else {
-            self.steps.insert(request.digest(), self.time(now), Receipt { result: answer[..].into(), refused_attempt: None });
+            self.steps.insert(request.digest(), self.time(now), Receipt::new(&answer, None));
         }
         self.sweep(now);
         true

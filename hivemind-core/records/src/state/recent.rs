@@ -1,22 +1,19 @@
 //! A map that forgets its oldest entries first.
 
-use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize, Serializer};
 
+use super::id_queue::IdQueue;
 use crate::model::effect_hash::EffectHash;
 
-/// About the memory of an entry without its bytes.
+/// What an entry counts without its bytes. It decides when entries go, so it is the same in all versions. An entry takes less memory.
 const ENTRY_BYTES: u64 = 128;
 
 /// Values by digests, in the order of their arrival. Clones share memory.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Vec<(u128, u64, V)>")]
 pub(super) struct Recent<V: Clone + AsRef<[u8]>> {
-    /// Each key with its time in milliseconds and its value, the oldest first. A snapshot reads only these, in their order.
-    entries: Vector<(u128, u64, V)>,
-    /// The number of entries that arrived before each key.
-    numbers: OrdMap<u128, u64>,
-    removed: u64,
+    /// Each value with its time in milliseconds.
+    queue: IdQueue<(u64, V)>,
     bytes: u64,
 }
 
@@ -25,18 +22,14 @@ fn size(value: &impl AsRef<[u8]>) -> u64 {
 }
 
 impl<V: Clone + AsRef<[u8]>> Recent<V> {
-    fn place_of(&self, key: u128) -> Option<usize> {
-        self.numbers.get(&key).map(|number| (number - self.removed) as usize)
-    }
-
     pub(super) fn get(&self, key: u128) -> Option<&V> {
-        let (_, _, value) = &self.entries[self.place_of(key)?];
+        let (_, value) = self.queue.get(key)?;
         Some(value)
     }
 
     /// Each key with its time and its value, the oldest first.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &(u128, u64, V)> {
-        self.entries.iter()
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u128, u64, &V)> {
+        self.queue.entries().iter().map(|(key, (time, value))| (*key, *time, value))
     }
 
     pub(super) fn bytes(&self) -> u64 {
@@ -45,31 +38,27 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
 
     /// A hash of the number of entries, and of the key and the time of the newest one.
     pub(super) fn hash_of_end(&self) -> u64 {
-        let (key, time) = self.entries.back().map_or((0, 0), |(key, time, _)| (*key, *time));
-        EffectHash::new(self.entries.len() as u64).bytes(&key.to_le_bytes()).number(time).finish()
+        let (key, time) = self.queue.entries().back().map_or((0, 0), |(key, (time, _))| (*key, *time));
+        EffectHash::new(self.queue.entries().len() as u64).bytes(&key.to_le_bytes()).number(time).finish()
     }
 
     pub(super) fn oldest_time(&self) -> Option<u64> {
-        self.entries.front().map(|(_, time, _)| *time)
+        self.queue.entries().front().map(|(_, (time, _))| *time)
     }
 
     /// A key that exists keeps its time.
     pub(super) fn insert(&mut self, key: u128, time: u64, value: V) {
         self.bytes += size(&value);
-        if let Some(place) = self.place_of(key) {
-            let (_, _, former) = &mut self.entries[place];
+        if let Some((_, former)) = self.queue.get_mut(key) {
             self.bytes -= size(former);
             *former = value;
         } else {
-            self.numbers.insert(key, self.removed + self.entries.len() as u64);
-            self.entries.push_back((key, time, value));
+            self.queue.push(key, (time, value));
         }
     }
 
     pub(super) fn remove_oldest(&mut self) {
-        if let Some((key, _, value)) = self.entries.pop_front() {
-            assert_eq!(self.numbers.remove(&key), Some(self.removed), "the entries are in the order of their numbers");
-            self.removed += 1;
+        if let Some((_, value)) = self.queue.pop() {
             self.bytes -= size(&value);
         }
     }
@@ -77,13 +66,13 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
 
 impl<V: Clone + AsRef<[u8]>> Default for Recent<V> {
     fn default() -> Self {
-        Recent { entries: Vector::new(), numbers: OrdMap::new(), removed: 0, bytes: 0 }
+        Recent { queue: IdQueue::default(), bytes: 0 }
     }
 }
 
 impl<V: Clone + AsRef<[u8]> + Serialize> Serialize for Recent<V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(&self.entries)
+        self.queue.serialize(serializer)
     }
 }
 

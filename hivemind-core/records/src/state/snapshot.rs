@@ -20,7 +20,8 @@ use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::data::{Batches, LastAuthor, RegionData};
+use super::batches::Batches;
+use super::data::{LastAuthor, RegionData};
 use super::file_identities::{self, FileIdentities};
 use super::host_queues::HostQueues;
 use super::protected_logs::ProtectedLogs;

@@ -73,7 +73,7 @@ fn a_change_that_writes_no_record_is_a_difference() {
             let config = ConsumerConfig::default();
             test.apply(RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("c"), config, start: None });
         },
-        |test| _ = test.region.data.batches.insert(1, (Revision(1), 1)),
+        |test| test.region.data.batches.insert(1, (Revision(1), 1)),
         |test| test.region.data.receipts.keep_whole_result(b"result", vec![1], Timestamp(test.now)),
     ];
     for change in changes {
