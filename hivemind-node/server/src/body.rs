@@ -12,7 +12,7 @@ use axum::http::{HeaderMap, header};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use http_body_util::BodyExt as _;
-use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
@@ -33,10 +33,13 @@ pub(super) fn check_length(headers: &HeaderMap, limit: usize) -> Result<(), ApiE
 }
 
 /// Whether the body of a request was read to its end. Otherwise no further request can follow on its connection.
-#[derive(Clone, Default)]
-pub(super) struct Upload(Arc<AtomicBool>);
+pub(super) struct Upload(AtomicBool);
 
 impl Upload {
+    pub(super) fn of(body: &Incoming) -> Self {
+        Upload(AtomicBool::new(body.is_end_stream()))
+    }
+
     pub(super) fn complete(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
@@ -47,7 +50,7 @@ impl Upload {
 }
 
 /// Reads the whole body. The client may pause for `patience`, or fall behind [`MIN_UPLOAD_RATE`] by that time.
-pub(super) async fn read(mut body: Body, limit: usize, patience: Duration) -> Result<Vec<u8>, ApiError> {
+pub(super) async fn read(mut body: Incoming, limit: usize, patience: Duration) -> Result<Vec<u8>, ApiError> {
     let timed_out = |_| ApiError::new(ApiErrorKind::TooSlow, "the request body did not arrive in time");
     let interrupted = |error| ApiError::new(ApiErrorKind::BadRequest, format!("the request body was interrupted: {error}"));
     let mut bytes = Vec::new();

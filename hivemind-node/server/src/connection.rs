@@ -19,6 +19,7 @@ use super::app_state::ShutdownSignal;
 use super::client_addr::{ClientAddr, UnixPeer};
 use super::counters::ConnectionRejection;
 use super::header_limits::{PARSER_MARGIN, PARSER_MARGIN_BYTES};
+use super::own_wakes;
 use super::request_pipeline::{IDLE_TIMEOUT, RequestPipeline};
 use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker, begins_handshake};
 use super::write_timeout::WriteTimeout;
@@ -148,7 +149,7 @@ async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: Reque
     let has_request = AtomicBool::new(false);
     let service = service_fn(|request| {
         has_request.store(true, Ordering::Relaxed);
-        let pipeline = pipeline.clone();
+        let pipeline = &pipeline;
         async move { Ok::<_, Infallible>(pipeline.handle(client, request).await) }
     });
     let mut http = http1::Builder::new();
@@ -162,7 +163,7 @@ async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: Reque
     };
     let mut connection = http.serve_connection(TokioIo::new(&mut stream), service);
     let result = tokio::select! {
-        result = &mut connection => result,
+        result = own_wakes::absorb(&mut connection) => result,
         true = is_silent => return,
         () = shutdown.stopped() => {
             std::pin::Pin::new(&mut connection).graceful_shutdown();

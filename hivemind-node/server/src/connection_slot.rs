@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_net::{FairSlotPool, PoolSlot};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
 use super::api_error::ApiError;
@@ -23,6 +23,8 @@ pub(super) struct ConnectionLimiter {
     /// See [`OpenConnection::listener`].
     listener: usize,
     slots: Arc<Semaphore>,
+    /// Notified when the last slot is taken.
+    filled: Notify,
     /// Limits each client network, if other computers can connect.
     by_network: Option<FairSlotPool<IpAddr>>,
     connections: Arc<OpenConnections>,
@@ -38,7 +40,13 @@ impl ConnectionLimiter {
     pub(super) fn new(app: &AppState, has_remote_clients: bool) -> Arc<Self> {
         let (max, connections) = (app.settings.limits.connections.max(1), Arc::clone(&app.connections));
         let by_network = has_remote_clients.then(|| FairSlotPool::new(max, max / NETWORK_SHARE));
-        Arc::new(ConnectionLimiter { listener: connections.add_listener(), slots: Arc::new(Semaphore::new(max)), by_network, connections })
+        Arc::new(ConnectionLimiter {
+            listener: connections.add_listener(),
+            slots: Arc::new(Semaphore::new(max)),
+            filled: Notify::new(),
+            by_network,
+            connections,
+        })
     }
 
     /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may.
@@ -64,6 +72,7 @@ impl ConnectionLimiter {
                 break slot;
             }
         };
+        self.note_slot_taken();
         let network_slot = match self.by_network.as_ref().zip(network) {
             Some((pool, client)) => {
                 Some(self.connections.take_slot(|| pool.try_acquire(client), |other| is_own(other) && other.network == network).await?)
@@ -78,7 +87,15 @@ impl ConnectionLimiter {
             Some((pool, client)) => Some(pool.try_acquire(client)?),
             None => None,
         };
-        Some(Permit::Connection { _slot: Arc::clone(&self.slots).try_acquire_owned().ok()?, _network_slot: network_slot })
+        let slot = Arc::clone(&self.slots).try_acquire_owned().ok()?;
+        self.note_slot_taken();
+        Some(Permit::Connection { _slot: slot, _network_slot: network_slot })
+    }
+
+    fn note_slot_taken(&self) {
+        if self.slots.available_permits() == 0 {
+            self.filled.notify_waiters();
+        }
     }
 }
 
@@ -102,6 +119,15 @@ impl ConnectionSlot {
     /// Whether new connections must wait for a slot.
     pub(super) fn is_listener_full(&self) -> bool {
         self.limiter.slots.available_permits() == 0
+    }
+
+    /// Waits until that is so, at least for a moment.
+    pub(super) async fn until_listener_is_full(&self) {
+        // It gets all notifications from now on, so none is lost after the check.
+        let filled = self.limiter.filled.notified();
+        if !self.is_listener_full() {
+            filled.await;
+        }
     }
 
     /// Exchanges the slot for one of the streams, because the request is going to wait.

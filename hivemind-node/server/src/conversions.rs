@@ -1,6 +1,10 @@
 //! Converts values of the node to those of the API, for several resources.
 
+use std::fmt;
+use std::io::{Cursor, Write as _};
+
 use axum::body::Bytes;
+use axum::http::HeaderValue;
 use hivemind_api::model::MemberRef;
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
@@ -24,6 +28,13 @@ pub(super) fn json_body<T: Serialize>(value: &T) -> Bytes {
     // The budget counts the length.
     encoded.shrink_to_fit();
     encoded.into()
+}
+
+/// The value of a header that consists of a few numbers. Each response has several, and `format!` would allocate each of them again.
+pub(super) fn short_header(text: fmt::Arguments<'_>) -> HeaderValue {
+    let mut buffer = Cursor::new([0_u8; 96]);
+    buffer.write_fmt(text).expect("a few numbers fit");
+    HeaderValue::from_bytes(&buffer.get_ref()[..buffer.position() as usize]).expect("numbers and punctuation are valid in headers")
 }
 
 /// The fingerprint of a CA. Empty if its key has an unsupported type.

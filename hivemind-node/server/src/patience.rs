@@ -6,7 +6,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::app_state::AppState;
 use crate::client_addr::ClientAddr;
@@ -40,8 +40,16 @@ pub(super) async fn wait_for<T>(app: &AppState, call: impl Future<Output = T>) -
 pub(super) async fn wait_aside<T>(app: &AppState, slot: &ConnectionSlot, client: ClientAddr, read: impl Future<Output = T>) -> T {
     let mut read = pin!(read);
     while !slot.is_stream() {
-        if let Ok(output) = timeout(STALL_POLL, &mut read).await {
-            return output;
+        let deadline = Instant::now() + STALL_POLL;
+        let is_in_the_way = async {
+            // So short a timer would be the next one of the runtime. Setting it would wake a thread for each read.
+            slot.until_listener_is_full().await;
+            sleep_until(deadline).await;
+        };
+        tokio::select! {
+            biased;
+            output = &mut read => return output,
+            () = is_in_the_way => {}
         }
         if slot.is_listener_full() && slot.become_stream(app, client).is_err() {
             break;

@@ -2,8 +2,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use axum::http::{HeaderMap, HeaderName};
+use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use ring::rand::{SecureRandom as _, SystemRandom};
+
+use super::conversions::short_header;
 
 /// The header with the id, in requests and responses.
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -26,13 +28,13 @@ impl RequestIdGenerator {
     }
 
     /// The request's id.
-    pub(super) fn id_of(&self, headers: &HeaderMap) -> String {
-        let sent = headers.get(REQUEST_ID).and_then(|id| id.to_str().ok()).filter(|id| is_valid(id));
-        sent.map_or_else(|| self.new_id(), str::to_owned)
+    pub(super) fn id_of(&self, headers: &HeaderMap) -> HeaderValue {
+        let sent = headers.get(REQUEST_ID).filter(|id| id.to_str().is_ok_and(is_valid));
+        sent.cloned().unwrap_or_else(|| self.new_id())
     }
 
-    fn new_id(&self) -> String {
-        format!("{:08x}-{:x}", self.start_id, self.count.fetch_add(1, Ordering::Relaxed))
+    fn new_id(&self) -> HeaderValue {
+        short_header(format_args!("{:08x}-{:x}", self.start_id, self.count.fetch_add(1, Ordering::Relaxed)))
     }
 }
 
@@ -56,7 +58,7 @@ mod tests {
         assert_eq!(of("a-1.B_2"), "a-1.B_2");
         for bad in ["", "a b", "a;b", "a\"", &"x".repeat(65)] {
             let new = of(bad);
-            assert!(new != bad && is_valid(&new), "{bad:?} {new:?}");
+            assert!(new != bad && is_valid(new.to_str().unwrap()), "{bad:?} {new:?}");
         }
         assert_ne!(ids.id_of(&HeaderMap::new()), ids.id_of(&HeaderMap::new()));
     }

@@ -1,6 +1,6 @@
 //! The line of each request in the log. Changes and refusals go to the [audit log](hivemind_runtime::audit).
 
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use axum::http::request::Parts;
@@ -30,9 +30,9 @@ pub(super) enum Change {
     Data,
 }
 
-/// Tells the log what a request may change. It is set before the handler runs. Only requests with an unsafe method have one.
-#[derive(Clone, Default)]
-pub(super) struct ChangeMark(Arc<OnceLock<Change>>);
+/// Tells the log what a request may change. It is set before the handler runs. It counts only for an unsafe method.
+#[derive(Default)]
+pub(super) struct ChangeMark(OnceLock<Change>);
 
 impl ChangeMark {
     pub(super) fn set(&self, change: Change) {
@@ -56,20 +56,26 @@ pub(super) struct RequestLog<'a> {
     /// Its query is not logged, because that may have a secret.
     uri: Uri,
     credential: Option<&'a PresentedCredential>,
-    mark: Option<ChangeMark>,
+    mark: Option<&'a ChangeMark>,
     start: Instant,
     status: Option<StatusCode>,
 }
 
 impl<'a> RequestLog<'a> {
-    pub(super) fn begin(id: &'a str, client: ClientAddr, credential: Option<&'a PresentedCredential>, head: &mut Parts) -> Self {
+    pub(super) fn begin(
+        id: &'a str,
+        client: ClientAddr,
+        credential: Option<&'a PresentedCredential>,
+        mark: &'a ChangeMark,
+        head: &Parts,
+    ) -> Self {
         RequestLog {
             id,
             client,
             method: head.method.clone(),
             uri: head.uri.clone(),
             credential,
-            mark: (!head.method.is_safe()).then(|| head.extensions.get_or_insert_default::<ChangeMark>().clone()),
+            mark: (!head.method.is_safe()).then_some(mark),
             start: Instant::now(),
             status: None,
         }
@@ -131,7 +137,7 @@ impl Drop for RequestLog<'_> {
         }
         let is_refused = matches!(self.status, Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::MISDIRECTED_REQUEST));
         // The rate limit counts each of these statements separately, so a flood of one kind cannot displace another kind.
-        match self.mark.as_ref().and_then(|mark| mark.0.get()) {
+        match self.mark.and_then(|mark| mark.0.get()) {
             _ if self.is_routine() => write_line!(module_path!(), Level::DEBUG),
             _ if is_refused && self.credential.is_some() => write_line!(audit::REFUSAL),
             _ if is_refused => write_line!(audit::REFUSAL),

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
@@ -13,9 +12,7 @@ use hivemind_api::Anonymous;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::RoleApi;
 use hivemind_services::web_hooks::REVISION_HEADER;
-use hyper::body::{Body as _, Incoming};
-use hyper::service::Service as _;
-use hyper_util::service::TowerToHyperService;
+use hyper::body::Incoming;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
@@ -24,12 +21,13 @@ use super::body::Upload;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::event_stream;
+use super::exchange::Exchange;
 use super::open_connections::{OpenConnection, Phase};
 use super::request_context::accepts;
 use super::request_id::REQUEST_ID;
-use super::request_log::RequestLog;
+use super::request_log::{ChangeMark, RequestLog};
 use super::response::{EVENT_STREAM_TYPE, EndsConnection};
-use super::response_budget::Reservation;
+use super::router::Router;
 use super::{body, header_limits, origin_check};
 use crate::role_requests;
 
@@ -41,14 +39,13 @@ pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(77);
 /// What a listener serves.
 #[derive(Clone)]
 pub(super) enum Api {
-    Own(TowerToHyperService<Router>),
+    Own(Arc<Router>),
     /// Only metrics and health checks, for any client.
-    Metrics(TowerToHyperService<Router>),
+    Metrics(Arc<Router>),
     OfRole(Arc<Box<dyn RoleApi>>),
 }
 
 /// Handles the requests of a connection.
-#[derive(Clone)]
 pub(super) struct RequestPipeline {
     app: Arc<AppState>,
     api: Api,
@@ -88,27 +85,28 @@ impl RequestPipeline {
     }
 
     /// Handles one request.
-    pub(super) async fn handle(self, client: ClientAddr, request: Request<Incoming>) -> Response {
+    pub(super) async fn handle(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
         self.slot.connection.set_phase(Phase::Handling);
-        let id = self.app.request_ids.id_of(request.headers());
+        let id_header = self.app.request_ids.id_of(request.headers());
+        let id = id_header.to_str().expect("request ids have only valid characters");
         let method = request.method().clone();
-        let (mut head, body) = request.into_parts();
+        let (head, body) = request.into_parts();
+        let exchange = Exchange { app: &self.app, slot: &self.slot, client, upload: Upload::of(&body), change: ChangeMark::default() };
         let credential = self.identify(&head);
-        let log = RequestLog::begin(&id, client, credential.as_ref(), &mut head);
-        let mut request = Request::from_parts(head, body);
-        let upload = (!request.body().is_end_stream()).then(|| request.extensions_mut().get_or_insert_default::<Upload>().clone());
+        let log = RequestLog::begin(id, client, credential.as_ref(), &exchange.change, &head);
+        let request = Request::from_parts(head, body);
         let says_close = |value: &HeaderValue| value.as_bytes().windows(5).any(|word| word.eq_ignore_ascii_case(b"close"));
         let may_continue = request.version() == Version::HTTP_11 && !request.headers().get_all(header::CONNECTION).iter().any(says_close);
         let reconnection = event_stream::reconnection(&method, request.headers());
         let mut response = match self.check(client, &request) {
-            Ok(()) => self.route(client, credential.as_ref(), request).await,
+            Ok(()) => self.route(&exchange, credential.as_ref(), request).await,
             Err(error) => error.into_response(),
         };
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
             response = match &self.api {
                 Api::Own(_) | Api::Metrics(_) => {
                     let stream = reconnection.and_then(|position| event_stream::try_again(&error, &position));
-                    stream.unwrap_or_else(|| error.write_to(response, &id))
+                    stream.unwrap_or_else(|| error.write_to(response, id))
                 }
                 Api::OfRole(api) => {
                     let mut refusal = api.refusal(error.status(), &error.detail).map(Body::from);
@@ -120,11 +118,11 @@ impl RequestPipeline {
         if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {
             response.headers_mut().remove(header::CONTENT_LENGTH);
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
-        } else if upload.is_some_and(|upload| !upload.is_complete()) {
+        } else if !exchange.upload.is_complete() {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
         } else if may_continue {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
-            response.headers_mut().insert(HeaderName::from_static("keep-alive"), HeaderValue::from_static(KEEP_ALIVE));
+            response.headers_mut().insert(const { HeaderName::from_static("keep-alive") }, HeaderValue::from_static(KEEP_ALIVE));
         }
         self.app.counters.count_response(response.status().as_u16());
         // The duration of a wait says nothing about the speed of the node.
@@ -136,12 +134,10 @@ impl RequestPipeline {
         log.finish(response.status());
         let headers = response.headers_mut();
         // A response that another member has sent keeps its id, which is in its body and in the log of that member.
-        headers.entry(REQUEST_ID).or_insert(HeaderValue::from_str(&id).expect("request ids have only valid characters"));
+        headers.entry(REQUEST_ID).or_insert(id_header);
         headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        headers.insert(HeaderName::from_static("referrer-policy"), HeaderValue::from_static("no-referrer"));
-        if !headers.contains_key(header::CACHE_CONTROL) {
-            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-        }
+        headers.insert(const { HeaderName::from_static("referrer-policy") }, HeaderValue::from_static("no-referrer"));
+        headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
         if body::size(&response).is_some() {
             self.slot.connection.set_phase(Phase::Answered);
             self.slot.end_stream();
@@ -192,30 +188,21 @@ impl RequestPipeline {
         Ok(())
     }
 
-    async fn route(&self, client: ClientAddr, credential: Option<&PresentedCredential>, request: Request<Incoming>) -> Response {
+    async fn route(&self, exchange: &Exchange<'_>, credential: Option<&PresentedCredential>, request: Request<Incoming>) -> Response {
+        let (head, body) = request.into_parts();
         let router = match &self.api {
             Api::Own(router) | Api::Metrics(router) => router,
             Api::OfRole(api) => {
-                return Box::pin(role_requests::handle(&***api, &self.app, &self.slot, client, credential, request.map(Body::new)))
-                    .await
-                    .into_response();
+                return Box::pin(role_requests::handle(&***api, exchange, credential, head, body)).await.into_response();
             }
         };
         #[cfg(feature = "console")]
         if matches!(self.api, Api::Own(_))
-            && let Some(file) = hivemind_console::respond(request.method(), request.uri().path(), accepts(request.headers(), "text/html"))
+            && let Some(file) = hivemind_console::respond(&head.method, head.uri.path(), accepts(&head.headers, "text/html"))
         {
             return file.map(Body::from);
         }
-        let mut request = request.map(Body::new);
-        request.extensions_mut().insert(client);
-        request.extensions_mut().insert(Arc::clone(&self.slot));
-        request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.slot.connection))));
-        crate::legacy::Translation::add_to(&mut request, self.app.has_former_names);
-        match router.call(request).await {
-            Ok(response) => response,
-            Err(never) => match never {},
-        }
+        router.respond(exchange, head, body).await
     }
 }
 

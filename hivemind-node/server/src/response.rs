@@ -10,7 +10,7 @@ use hivemind_core::view::View;
 use serde::Serialize;
 
 use super::app_state::AppState;
-use super::conversions::json_body;
+use super::conversions::{json_body, short_header};
 
 /// The position of the event log that the response reflects.
 pub(super) const POSITION: HeaderName = HeaderName::from_static("hivemind-position");
@@ -61,13 +61,8 @@ pub(super) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Res
 pub(super) fn with_view_headers(app: &AppState, view: &View, mut response: Response) -> Response {
     let last_contact = app.handle.time_since_leader_contact().unwrap_or_else(|| app.handle.uptime());
     let headers = response.headers_mut();
-    let values = [
-        (POSITION, view.cluster_state.position().to_string()),
-        (LAST_CONTACT, format!("{}.{:03}", last_contact.as_secs(), last_contact.subsec_millis())),
-    ];
-    for (name, value) in values {
-        headers.insert(name, HeaderValue::from_str(&value).expect("the values have only digits, dots and hyphens"));
-    }
+    headers.insert(POSITION, short_header(format_args!("{}", view.cluster_state.position())));
+    headers.insert(LAST_CONTACT, short_header(format_args!("{}.{:03}", last_contact.as_secs(), last_contact.subsec_millis())));
     headers.insert(DEGRADED, HeaderValue::from_static(if view.condition.degraded { "true" } else { "false" }));
     response
 }

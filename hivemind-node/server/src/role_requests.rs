@@ -3,35 +3,34 @@
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
-use axum::extract::Request;
 use axum::http::StatusCode;
+use axum::http::request::Parts;
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::{ApiCall, RoleApi};
+use hyper::body::Incoming;
 use tokio::time::Instant;
 
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
 use crate::authorization::PresentedCredential;
-use crate::body::{self, Upload};
-use crate::client_addr::ClientAddr;
-use crate::connection_slot::ConnectionSlot;
+use crate::body;
+use crate::exchange::Exchange;
 use crate::patience;
 use crate::request_context::no_room;
-use crate::request_log::{Change, ChangeMark};
+use crate::request_log::Change;
 use crate::response_budget::Reservation;
 
 const MAX_BODY_BYTES: usize = 1 << 20;
 
 pub(super) async fn handle(
     api: &dyn RoleApi,
-    app: &AppState,
-    slot: &ConnectionSlot,
-    client: ClientAddr,
+    exchange: &Exchange<'_>,
     credential: Option<&PresentedCredential>,
-    request: Request,
+    mut head: Parts,
+    body: Incoming,
 ) -> Result<Response, ApiError> {
-    let (mut head, body) = request.into_parts();
+    let Exchange { app, slot, client, .. } = *exchange;
     head.extensions.insert(Instant::now().into_std());
     let limits = app.settings.limits;
     let mut shutdown = app.shutdown.clone();
@@ -46,9 +45,9 @@ pub(super) async fn handle(
         slot.become_connection().await?
     }
     let body = Bytes::from(body::read(body, MAX_BODY_BYTES, limits.request_timeout).await?);
-    head.extensions.get().map(Upload::complete);
-    if let Some(mark) = head.extensions.get::<ChangeMark>() {
-        mark.set(if api.changes_cluster(&head) { Change::Cluster } else { Change::Data });
+    exchange.upload.complete();
+    if !head.method.is_safe() {
+        exchange.change.set(if api.changes_cluster(&head) { Change::Cluster } else { Change::Data });
     }
     let mut reservation = Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection));
     loop {

@@ -3,74 +3,96 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use axum::Router;
-use axum::extract::{FromRequestParts as _, RawPathParams, Request};
+use axum::body::Body;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, header};
+use axum::http::{self, HeaderMap, header};
 use axum::response::{IntoResponse as _, Response};
-use axum::routing::{MethodFilter, on};
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::regions::MAX_BODY_BYTES;
 use hivemind_core::text_file;
 use hivemind_core::wire::access::Right;
+use hyper::body::Incoming;
 use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::authorization::{self, NeededRight, PresentedCredential};
-use super::body::{self, Upload, check_length};
+use super::body::{self, check_length};
 use super::client_addr::ClientAddr;
-use super::connection_slot::ConnectionSlot;
+use super::exchange::Exchange;
 use super::forwarding::Forwardable;
+use super::legacy::Translation;
 use super::operation::{BoundRoute, Expert, Method, RequestBody, Route};
 use super::request_context::{RequestContext, bad_body, no_room};
-use super::request_log::ChangeMark;
 use super::response_budget::Reservation;
+use super::route_table::{Found, RouteTable};
 use super::routes::retries;
 use super::{response, routes, stray_body};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
-/// A router for all routes.
-pub(super) fn router(app: &Arc<AppState>) -> Router {
-    let of_members = routes::use_reports::ROUTES.iter().chain(routes::metrics::MEMBER_ROUTES);
-    let of_lite = routes::lite::ROUTES.iter().filter(|_| app.lite.is_some());
-    router_of(app, &mut routes::all().chain(of_members).chain(of_lite), "this path does not exist; /openapi.json lists all paths")
+/// The routes of a listener.
+pub(super) struct Router {
+    routes: RouteTable,
+    /// The text of the problem for other paths.
+    no_route: &'static str,
 }
 
-/// A router for the listener for metrics.
-pub(super) fn metrics_router(app: &Arc<AppState>) -> Router {
-    let mut routes = routes::metrics::OPEN_ROUTES.iter().chain(routes::health::ROUTES);
-    router_of(app, &mut routes, "this port has only /metrics, /healthz and /readyz; the API is at the address in `http.listen`")
-}
-
-/// Other paths get a problem with the text `no_route`, and other methods get one too.
-fn router_of(app: &Arc<AppState>, routes: &mut dyn Iterator<Item = &'static Route>, no_route: &'static str) -> Router {
-    let mut router = Router::new();
-    for route in routes {
-        let filter = match route.operation.method {
-            Method::Get => MethodFilter::GET,
-            Method::Post => MethodFilter::POST,
-            Method::Put => MethodFilter::PUT,
-            Method::Delete => MethodFilter::DELETE,
-            Method::Options => MethodFilter::OPTIONS,
-        };
-        let app = Arc::clone(app);
-        router = router.route(route.operation.path, on(filter, move |request| handle(route, app, request)));
+impl Router {
+    /// A router for all routes.
+    pub(super) fn of_api(app: &AppState) -> Self {
+        let of_members = routes::use_reports::ROUTES.iter().chain(routes::metrics::MEMBER_ROUTES);
+        let of_lite: &[Route] = if app.lite.is_some() { routes::lite::ROUTES } else { &[] };
+        Router {
+            routes: RouteTable::new(routes::all().chain(of_members).chain(of_lite)),
+            no_route: "this path does not exist; /openapi.json lists all paths",
+        }
     }
-    router
-        .fallback(move || async move { ApiError::new(ApiErrorKind::NoRoute, no_route) })
-        .method_not_allowed_fallback(|| async {
-            ApiError::new(ApiErrorKind::Method, "this path supports only the methods in the header `Allow`")
-        })
-        // This prepares the handlers once, not for each request.
-        .with_state(())
+
+    /// A router for the listener for metrics.
+    pub(super) fn of_metrics() -> Self {
+        Router {
+            routes: RouteTable::new(routes::metrics::OPEN_ROUTES.iter().chain(routes::health::ROUTES)),
+            no_route: "this port has only /metrics, /healthz and /readyz; the API is at the address in `http.listen`",
+        }
+    }
+
+    pub(super) async fn respond(&self, exchange: &Exchange<'_>, mut head: Parts, body: Incoming) -> Response {
+        let translation = Translation::of_request(&mut head, exchange.app.has_former_names);
+        let is_head = head.method == http::Method::HEAD;
+        let mut response = match self.routes.find(&head.method, head.uri.path()) {
+            Found::Route(route, parameters) => handle(route, parameters, translation, exchange, &mut head, body).await.into_response(),
+            Found::OtherMethods(allowed) => {
+                let error = ApiError::new(ApiErrorKind::Method, "this path supports only the methods in the header `Allow`");
+                let mut response = error.into_response();
+                response.headers_mut().insert(header::ALLOW, allowed);
+                response
+            }
+            Found::Nothing => ApiError::new(ApiErrorKind::NoRoute, self.no_route).into_response(),
+        };
+        // For other methods, hyper takes the length from the body.
+        if is_head {
+            if let Some(size) = body::size(&response) {
+                response.headers_mut().entry(header::CONTENT_LENGTH).or_insert(size.into());
+            }
+            *response.body_mut() = Body::empty();
+        }
+        response
+    }
 }
 
-async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> Result<Response, ApiError> {
+async fn handle(
+    route: &'static Route,
+    path_parameters: Option<Vec<String>>,
+    translation: Translation,
+    exchange: &Exchange<'_>,
+    parts: &mut Parts,
+    body: Incoming,
+) -> Result<Response, ApiError> {
+    let Exchange { app, slot, client, .. } = *exchange;
+    let reservation = Arc::new(Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection)));
     let operation = &route.operation;
-    let (mut parts, body) = request.into_parts();
     let max_body = app.settings.limits.body_bytes.max(match operation.body {
         None | Some(RequestBody::Json { .. }) => 0,
         Some(RequestBody::Batch(_)) => MAX_BATCH_BYTES,
@@ -78,7 +100,6 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     });
     check_length(&parts.headers, max_body)?;
     let (route, options) = route.bind(parts.uri.query().unwrap_or_default())?;
-    let client = *parts.extensions.get::<ClientAddr>().expect("the request pipeline adds the client address");
     if matches!(client, ClientAddr::Member(_)) && operation.expert.is_none() {
         return Err(ApiError::new(ApiErrorKind::Forbidden, "members cannot pass this request on; send it to the node that it concerns"));
     }
@@ -102,48 +123,41 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
             }
         }
     }
-    if let Some(mark) = parts.extensions.get::<ChangeMark>() {
-        mark.set_for(operation, options.dry_run);
-    }
-    let slot = parts.extensions.remove::<Arc<ConnectionSlot>>().expect("the request pipeline adds the slot");
+    exchange.change.set_for(operation, options.dry_run);
     if options.wait.is_zero() {
         slot.become_connection().await?;
     }
-    let path_parameters = path_parameters(&mut parts).await?;
+    let path_parameters =
+        path_parameters.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
     let body = body::read(body, max_body, app.settings.limits.request_timeout).await?;
     let deadline = Instant::now() + app.settings.limits.request_timeout;
-    if let Some(upload) = parts.extensions.get::<Upload>() {
-        upload.complete();
-    }
+    exchange.upload.complete();
     let ignores_body = operation.body.is_none() && stray_body::check(operation, &parts.uri, &body)?;
     let body = match operation.body {
         Some(expected) => check_body(expected, &parts.headers, body)?,
         None => Vec::new(),
     };
-    let retry = if operation.writes_records() { retries::identify(&app, client, credential.as_ref(), &parts, &body)? } else { None };
-    let reservation = parts.extensions.remove::<Arc<Reservation>>().expect("the request pipeline adds a reservation");
-    let translation = parts.extensions.remove().unwrap_or_default();
-    let (headers, stale_since, needed_room) = (parts.headers, OnceLock::new(), OnceLock::new());
+    let retry = if operation.writes_records() { retries::identify(app, client, credential.as_ref(), parts, &body)? } else { None };
     let mut request = RequestContext {
-        app,
+        app: Arc::clone(app),
         client,
-        slot,
+        slot: Arc::clone(slot),
         options,
         path_parameters,
         body,
-        headers,
+        headers: std::mem::take(&mut parts.headers),
         is_read: operation.method == Method::Get,
         expected: None,
         retry,
         credential,
         deadline,
-        stale_since,
+        stale_since: OnceLock::new(),
         reservation,
-        needed_room,
+        needed_room: OnceLock::new(),
         translation,
     };
     if request.options.linearizable {
-        request.wait_for_quorum().await?;
+        Box::pin(request.wait_for_quorum()).await?;
     }
     // The figures for voters need no right, and say themselves what they lack.
     if matches!(operation.expert, Some(Expert::KnowsConfigs)) && operation.right.is_some() {
@@ -198,20 +212,13 @@ async fn call_within_budget(route: &BoundRoute, request: &mut RequestContext) ->
             None => size,
         };
         drop(response);
-        if !request.wait_aside(request.reservation.wait_while_others_get_room(needed, limits.write_timeout)).await {
+        if !Box::pin(request.wait_aside(request.reservation.wait_while_others_get_room(needed, limits.write_timeout))).await {
             return Err(no_room());
         }
         // The first call has waited for a change already.
         request.options.wait = Duration::ZERO;
         (request.deadline, request.stale_since) = (Instant::now() + limits.request_timeout, OnceLock::new());
     }
-}
-
-/// The values of the path's parameters.
-async fn path_parameters(parts: &mut Parts) -> Result<Vec<String>, ApiError> {
-    let parameters = RawPathParams::from_request_parts(parts, &()).await;
-    let parameters = parameters.map_err(|_| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
-    Ok(parameters.iter().map(|(_, value)| value.to_owned()).collect())
 }
 
 /// Checks a request body. JSON may be the content of a file with a byte order mark.

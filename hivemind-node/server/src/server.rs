@@ -14,7 +14,6 @@ use hivemind_services::timeline::{JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
 use hivemind_services::{history, lost_services, revoked_services};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
-use hyper_util::service::TowerToHyperService;
 use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -25,7 +24,7 @@ use super::app_state::{AppState, ShutdownSignal};
 use super::credential_uses::CredentialUses;
 use super::last_backup::LastBackup;
 use super::own_certificate::CertificateFiles;
-use super::router::{metrics_router, router};
+use super::router::Router;
 use super::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
 use super::tls::TlsHandshaker;
 use super::unix_socket::{UnixSocket, UnixSocketError};
@@ -227,7 +226,7 @@ impl HttpListener {
         tasks.spawn(record_history(Arc::clone(&app)));
         // It has a supervisor.
         tasks.spawn(report_services(Arc::clone(&app)));
-        let router = Api::Own(TowerToHyperService::new(router(&app)));
+        let router = Api::Own(Arc::new(Router::of_api(&app)));
         if let Some(api) = app.handle.role_handle::<Box<dyn RoleApi>>() {
             for address in api.addresses().0 {
                 // It has a supervisor when it has the address.
@@ -293,7 +292,7 @@ async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
         listen(address).map_err(|error| format!("cannot serve metrics on {address}: {error}; free it, or change http.metrics_listen"))
     };
     let Some(socket) = bind_when_possible(&app, &format!("metrics at {address:?}"), ProblemKind::Settings, bind).await else { return };
-    let api = Api::Metrics(TowerToHyperService::new(metrics_router(&app)));
+    let api = Api::Metrics(Arc::new(Router::of_metrics()));
     accept_connections(Listener::Plaintext(socket), app, api).await;
 }
 

@@ -1,7 +1,7 @@
 //! Serves the former routes, and adds the former names to responses.
 
 use axum::body::{Body, Bytes, to_bytes};
-use axum::extract::Request;
+use axum::http::request::Parts;
 use axum::http::{HeaderValue, Uri, header};
 use axum::response::Response;
 pub use hivemind_api::legacy::{self as names, NAMES};
@@ -31,9 +31,8 @@ fn is_old_operation(path: &str) -> bool {
 }
 
 /// What happens to the response to a request.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 pub(crate) enum Translation {
-    #[default]
     None,
     /// The client has declined the former names, and only learns that others get them.
     Declined,
@@ -42,23 +41,21 @@ pub(crate) enum Translation {
 
 impl Translation {
     /// Replaces a former route with today's. It always works, and responds with the former names. Other routes add them if `is_on`.
-    pub(crate) fn add_to(request: &mut Request, is_on: bool) {
-        let translation = Translation::of_request(request, is_on);
-        request.extensions_mut().insert(translation);
-    }
-
-    fn of_request(request: &mut Request, is_on: bool) -> Self {
+    pub(crate) fn of_request(head: &mut Parts, is_on: bool) -> Self {
         let query = |uri: &Uri| uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-        match new_path(request.uri().path()).and_then(|path| (path + &query(request.uri())).parse::<Uri>().ok()) {
-            Some(uri) => *request.uri_mut() = uri,
-            None if is_on && is_old_operation(request.uri().path()) => {}
+        match new_path(head.uri.path()).and_then(|path| (path + &query(&head.uri)).parse::<Uri>().ok()) {
+            Some(uri) => head.uri = uri,
+            None if is_on && is_old_operation(head.uri.path()) => {}
             None => return Translation::None,
         }
-        if request.headers().contains_key(NAMES) { Translation::Declined } else { Translation::FormerNames }
+        if head.headers.contains_key(NAMES) { Translation::Declined } else { Translation::FormerNames }
     }
 
     /// Translates the headers, and the body unless it is a stream.
     pub(crate) async fn apply(self, mut response: Response) -> Response {
+        if matches!(self, Translation::None) {
+            return response;
+        }
         if let (Translation::FormerNames, Some(age)) = (self, response.headers().get("hivemind-last-contact").cloned()) {
             response.headers_mut().insert("hivemind-age", age);
         }

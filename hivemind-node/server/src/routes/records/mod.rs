@@ -36,6 +36,7 @@ use tokio::time::timeout;
 pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
+use crate::conversions::short_header;
 use crate::patience;
 use crate::read_start::Start;
 use crate::request_context::RequestContext;
@@ -355,7 +356,7 @@ pub(super) fn bad_path(error: impl std::fmt::Display) -> ApiError {
 
 /// The header `ETag` of a record.
 pub(super) fn entity_tag(revision: Revision) -> HeaderValue {
-    HeaderValue::from_str(&format!("\"{revision}\"")).expect("digits are valid in headers")
+    short_header(format_args!("\"{revision}\""))
 }
 
 /// The gap before `records`, for a client that read up to `after`.
