@@ -52,6 +52,11 @@ impl Place<'_> {
         self.replica.status.has_contact(ctx.settings, ctx.now.time) && !self.replica.status.is_stalled
     }
 
+    /// The leader, if the replica of this node follows it.
+    fn leader(&self, ctx: &Context<'_>) -> Option<NodeId> {
+        if self.can_decide(ctx) { self.replica.status.leader } else { None }
+    }
+
     /// Whether this node has a working replica of a program's state, and that has a leader.
     fn runs_program(&self, ctx: &Context<'_>) -> bool {
         let status = &self.replica.status;
@@ -164,6 +169,10 @@ impl Requests {
         let now = ctx.now.time;
         match request {
             Request::Queries(mut queries) => {
+                if queries.iter().any(|(_, query)| channel::is_about_line(place.group, query)) && place.leader(ctx) != Some(ctx.node) {
+                    // This voter serves them all the same, because their node may not reach the leader.
+                    Response::Leader(place.leader(ctx)).send(place.group, id, id.node, ctx);
+                }
                 self.readers.open(place.group, id, &mut queries, ctx);
                 for (counter, query) in queries {
                     self.ask(Asker::Node(ProposalId { counter, ..id }), query, place, ctx);
@@ -221,6 +230,7 @@ impl Requests {
                     self.reads.on_answer(from, number, answer, &mut voters, ctx);
                 }
             }
+            Response::Leader(leader) => voters.choice.on_other_leader(from, leader),
             Response::QueryStatuses { statuses, lane } => self.reads.on_statuses(from, statuses, lane, &voters, ctx),
             Response::BatchStatus { number, status, lane } => self.writes.on_status(from, number, status, lane, &voters, ctx),
             Response::Outcomes { number, outcomes } => self.writes.on_outcome(from, number, BatchOutcome::Each(outcomes), &mut voters, ctx),
@@ -259,7 +269,9 @@ impl Requests {
 
     /// Asks about the data of the group. The answer follows once as [`GroupsOutput::Answer`].
     pub(super) fn query(&mut self, request: RequestId, query: Query, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if place.can_decide(ctx) {
+        if channel::is_about_line(place.group, &query) && place.can_decide(ctx) && place.leader(ctx) != Some(ctx.node) {
+            self.reads.ask(request, query, None, ctx.now.time);
+        } else if place.can_decide(ctx) {
             self.ask(Asker::Driver(request), query, place, ctx);
         } else if self.is_alone && !query.is_linearizable && place.replica.status.is_voter_or_learner {
             self.ask(Asker::Driver(request), query, place, ctx);

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Batch, Outcomes, SenderId};
+use crate::ids::NodeId;
 use crate::message::GroupRequest;
 
 /// From a node to a voter. All need the feature `records-3`.
@@ -60,6 +61,8 @@ pub(crate) enum Response {
         statuses: Vec<(u64, Status)>,
         lane: Lane,
     },
+    /// The voter does not lead, so waiters belong in the lines of this one. `None`: it knows no leader. Needs the feature `v0-1-3`.
+    Leader(Option<NodeId>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -59,7 +59,7 @@ impl<Q> Line<Q> {
         self.places.len()
     }
 
-    /// Keeps a query until its turn or its deadline. The ticket counts only if the waiter has no place yet.
+    /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its earlier ticket.
     pub(super) fn join(&mut self, waiter: u128, ticket: Ticket, query: Q, deadline: Time, now: Time) {
         let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), ends_at: now });
         self.by_end.remove(&(place.ends_at, waiter));
@@ -74,8 +74,9 @@ impl<Q> Line<Q> {
         // The time of the call goes on, so a waiter that fails again and again cannot hold up the line.
         if self.calls.values().any(|call| call.waiters.contains(&waiter)) {
             self.answer(waiter, true, now);
-        } else {
-            self.callable.insert((place.ticket, waiter));
+        } else if !self.callable.contains(&(place.ticket, waiter)) {
+            place.ticket = ticket;
+            self.callable.insert((ticket, waiter));
         }
     }
 

@@ -1,6 +1,7 @@
 //! Addresses the messages of the channel, and checks those that arrive.
 
 use bytes::Bytes;
+use hivemind_records::internal::wire;
 use serde::Serialize;
 
 use crate::context::Context;
@@ -8,7 +9,7 @@ use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::node_message::batch::{Batch, BatchOutcome, Form, MAX_COMMAND_BYTES};
-use crate::node_message::channel::{BatchInquiry, Lane, Request, Response};
+use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response};
 use crate::node_message::items::ITEM_OVERHEAD;
 use crate::node_message::{EncodedPeerMessage, NodeMessage};
 use crate::raft::NotApplied;
@@ -88,7 +89,7 @@ impl ChannelMessage for Response {
     fn lane(&self) -> Lane {
         match self {
             Response::BatchStatus { lane, .. } | Response::QueryStatuses { lane, .. } => *lane,
-            Response::Outcomes { .. } | Response::Answers { .. } => Lane::Fast,
+            Response::Outcomes { .. } | Response::Answers { .. } | Response::Leader(_) => Lane::Fast,
         }
     }
 
@@ -109,6 +110,11 @@ pub(super) fn take_frame<T>(items: &mut Vec<T>, limit: usize, size: impl Fn(&T) 
         None => std::mem::take(items),
     };
     (frame, bytes)
+}
+
+/// Whether a query should go to the leader. Each voter has its own lines, so waiters at several voters would wake together.
+pub(crate) fn is_about_line(group: GroupId, query: &Query) -> bool {
+    !query.is_linearizable && wire::is_about_line(&query.request.body) && group.has_records()
 }
 
 /// The id of a request of this node.

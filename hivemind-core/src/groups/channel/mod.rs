@@ -28,7 +28,7 @@ pub(super) use delivery::MAX_REQUEST_TIME;
 pub(super) use duplicates::{DuplicateFilter, Seen};
 pub(super) use held_watches::HeldWatches;
 pub(crate) use message::Incoming;
-pub(super) use message::{BatchMessage, ChannelMessage, wrap};
+pub(super) use message::{BatchMessage, ChannelMessage, is_about_line, wrap};
 pub(super) use readers::Readers;
 pub(super) use reads::{ReadOutput, Reads};
 pub(super) use voter_choice::{VoterChoice, Voters};

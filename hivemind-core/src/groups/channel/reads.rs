@@ -13,7 +13,7 @@ use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::delivery::{Delivery, Finding, Step};
 use super::gathering::Gathering;
-use super::message::{ChannelMessage as _, MAX_INQUIRED, own_id, take_frame};
+use super::message::{ChannelMessage as _, MAX_INQUIRED, is_about_line, own_id, take_frame};
 use super::voter_choice::Voters;
 use super::watches::{WatchOutput, Watches};
 use crate::context::Context;
@@ -70,6 +70,8 @@ pub(crate) struct Reads {
     gathering_end: NextCheck,
     next_check: NextCheck,
     watches: Watches,
+    /// The last result of [`Voters::for_lines`].
+    lines_at: Option<NodeId>,
     outputs: VecDeque<ReadOutput>,
 }
 
@@ -116,6 +118,7 @@ impl Reads {
     /// Sends what is due, and gives up what has made no progress for too long.
     pub(crate) fn poll(&mut self, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
+        self.follow_lines(voters, ctx);
         self.watches.poll(&mut self.last_number, voters, ctx);
         self.route_watch_outputs(now);
         self.gathering_end.take_due(now);
@@ -132,6 +135,19 @@ impl Reads {
         }
         if cfg!(debug_assertions) {
             self.check_invariants();
+        }
+    }
+
+    /// Takes the waiters to a new leader at once. The former one may never answer.
+    fn follow_lines(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+        let leader = voters.for_lines(ctx);
+        if std::mem::replace(&mut self.lines_at, leader) == leader || leader.is_none() {
+            return;
+        }
+        for open in self.open.values_mut().filter(|open| is_about_line(voters.group, &open.query) && open.delivery.voter != leader) {
+            open.delivery = Delivery::new(ctx.now.time);
+            // A timer must lie in the future.
+            self.next_check.set(ctx.now.time + Duration::from_micros(1), ctx);
         }
     }
 
@@ -163,6 +179,7 @@ impl Reads {
                 Step::Send | Step::Silent(_) => {
                     let voter = match delivery.voter {
                         Some(failed) => voters.after(failed, ctx.node),
+None if self.lines_at.is_some() && is_about_line(voters.group, query) => self.lines_at,
                         None => {
                             *chosen[usize::from(query.is_linearizable)].get_or_insert_with(|| voters.for_query(query.is_linearizable, ctx))
                         }
@@ -218,6 +235,11 @@ impl Reads {
             }
             return;
         };
+        // A turn in the line that a waiter has left would overtake those at the leader.
+        self.follow_lines(voters, ctx);
+        if self.open.get(&number).is_some_and(|open| is_about_line(voters.group, &open.query) && open.delivery.voter != Some(from)) {
+            return;
+        }
         let Some(OpenQuery { request, query, .. }) = self.open.remove(&number) else { return };
         if query.is_linearizable {
             voters.choice.reader = Some(from);

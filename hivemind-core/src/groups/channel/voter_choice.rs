@@ -19,6 +19,8 @@ pub(crate) struct VoterChoice {
     pub(super) leader: Option<NodeId>,
     /// The voter that has answered the last linearizable query.
     pub(super) reader: Option<NodeId>,
+    /// The leader according to the last voter that a waiter has asked.
+    lines_at: Option<NodeId>,
     silent: Option<(NodeId, Time)>,
 }
 
@@ -28,8 +30,15 @@ impl VoterChoice {
         self.reader.take_if(|reader| *reader == voter);
     }
 
+    /// A voter has got the query of a waiter, but does not lead.
+    pub(crate) fn on_other_leader(&mut self, voter: NodeId, leader: Option<NodeId>) {
+        self.leader.take_if(|assumed| *assumed == voter);
+        self.lines_at = leader;
+    }
+
     pub(super) fn on_silence(&mut self, voter: NodeId, now: Time) {
         self.on_refusal(voter);
+        self.lines_at.take_if(|leader| *leader == voter);
         self.silent = Some((voter, now));
     }
 }
@@ -94,6 +103,12 @@ impl Voters<'_> {
             (None, None) => self.any(ctx),
         };
         other.or(self.has_replica.then_some(ctx.node))
+    }
+
+    /// The leader, in whose lines the waiters of all nodes meet. `None` if it is unknown or silent: then any voter will do.
+    pub(super) fn for_lines(&self, ctx: &Context<'_>) -> Option<NodeId> {
+        let leader = if self.can_decide { self.leader } else { self.if_member(self.choice.lines_at, ctx.node) };
+        leader.filter(|leader| Some(*leader) != self.avoided(ctx.now.time))
     }
 
     /// The first voter for a query. Other queries do not stay with a follower, which would not tell them that it is cut off.
