@@ -1,14 +1,18 @@
 //! Reads with a consumer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hivemind_api::model::ExtendBody;
-use hivemind_records::internal::{Fetched, Query, requests};
+use hivemind_records::internal::{Fetched, Query, Wanted, requests, wire};
+use hivemind_records::query_queue::QUERY_WAIT;
 use hivemind_records::{ConsumerScan, Delivery, Record, Revision, Settlement, StreamName, Subject};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
+use super::http_records::WAIT;
 use super::sending::Requests as _;
-use super::{Access, ClientError, Consistency, HttpClient, RegionClient, routes};
+use super::waiter::{Waiter, has_lines};
+use super::{Access, ApiErrorKind, ClientError, Consistency, HttpClient, RegionClient, routes};
 
 /// A reader of a consumer.
 #[derive(Clone, Debug)]
@@ -90,17 +94,20 @@ impl ConsumerReader {
         Ok(records)
     }
 
-    /// Settles records, and gets new ones.
-    async fn fetch_through_node(&mut self, max: u16) -> Result<Fetched, ClientError> {
-        let command = requests::Fetch {
+    fn fetch_command(&self, max: u16) -> requests::Fetch {
+        requests::Fetch {
             stream: self.stream.clone(),
             consumer: self.consumer.clone(),
             reader: self.full_name(),
             settled: self.settled.clone(),
             max,
             with_records: true,
-        };
-        let fetched = self.client.propose(command).await?;
+        }
+    }
+
+    /// Settles records, and gets new ones.
+    async fn fetch_through_node(&mut self, max: u16) -> Result<Fetched, ClientError> {
+        let fetched = self.client.propose(self.fetch_command(max)).await?;
         self.settled.clear();
         self.has_gap |= fetched.has_gap;
         if max > 0 {
@@ -174,6 +181,8 @@ impl ConsumerReader {
     }
 
     /// Waits until there are records for a reader, but not for long. Returns whether there are any. Cancel safe.
+    ///
+    /// A record wakes all readers that wait with this method, but only one of those that wait with [`ConsumerReader::next`].
     pub async fn ready(&mut self) -> Result<bool, ClientError> {
         self.ready_with_next().await.map(|(has_records, _)| has_records)
     }
@@ -192,10 +201,23 @@ impl ConsumerReader {
     pub(crate) async fn wait(&mut self) -> Result<(), ClientError> {
         debug_assert!(self.settled.is_empty(), "a request with results does not wait");
         if let Access::Http(http) = &self.client.access {
-            return self.fetch_over_http(&http.clone(), 0, true).await.map(drop);
+            return self.wait_over_http(&http.clone()).await;
         }
-        while !self.ready().await? {}
+        let mut turns = ReaderTurns::of(self);
+        while !turns.ready(self).await? {}
         Ok(())
+    }
+
+    async fn wait_over_http(&mut self, http: &HttpClient) -> Result<(), ClientError> {
+        loop {
+            let start = Instant::now();
+            self.fetch_over_http(http, 0, true).await?;
+            if start.elapsed() < WAIT {
+                return Ok(());
+            }
+            // A node that is cut off has no news either. There, this read fails, and the client goes to the next node.
+            self.client.read(requests::Consumers { stream: self.stream.clone() }, Consistency::Latest).await?;
+        }
     }
 
     /// Waits for the next records, at most `max`. Each must be settled before the consumer's timeout, otherwise another reader gets it. If this
@@ -215,12 +237,69 @@ impl ConsumerReader {
         }
         loop {
             // Each fetch is a change of the region, so a reader without records only asks.
-            if self.is_behind || !self.settled.is_empty() || self.ready().await? {
-                let records = self.fetch(max).await?;
-                if !records.is_empty() {
-                    return Ok(records);
-                }
+            if !self.is_behind && self.settled.is_empty() {
+                self.wait().await?;
+            }
+            let records = self.fetch(max).await?;
+            if !records.is_empty() {
+                return Ok(records);
             }
         }
     }
+}
+
+/// The place of a reader among those that wait for the records of its consumer, through a node.
+#[derive(Debug)]
+pub struct ReaderTurns(Waiter);
+
+impl ReaderTurns {
+    /// It joins the line with its first wait.
+    pub fn of(reader: &ConsumerReader) -> Self {
+        let wanted = Wanted::Records { stream: reader.stream.clone(), consumer: reader.consumer.clone() };
+        ReaderTurns(match reader.client.retry() {
+            // All attempts of a request wake together, so the one whose client still listens gets the records too.
+            Some(retry) => Waiter::resume(&reader.client, wanted, retry.key().digest(), None),
+            None => Waiter::new(&reader.client, wanted),
+        })
+    }
+
+    /// Like [`ConsumerReader::ready`], but a record wakes only one reader. That one must fetch at once. Cancel safe.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn ready(&mut self, reader: &mut ConsumerReader) -> Result<bool, ClientError> {
+        match self.0.ask(true).await {
+            Ok(true) => {
+                self.0.go_to_end();
+                Ok(true)
+            }
+            // A client without the right to fetch may still watch.
+            Err(error) if matches!(error, ClientError::Unsupported) || error.kind() == ApiErrorKind::Forbidden => reader.ready().await,
+            other => other,
+        }
+    }
+}
+
+/// Whether a request that may wait for records should fetch first. That is a write, which an idle reader must not cause.
+///
+/// # Errors
+/// [`ClientError`] if a request with an `Idempotency-Key` gets no answer from a quorum.
+pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<bool, ClientError> {
+    let client = &reader.client;
+    let mut query = requests::IsFetchUseful { stream: reader.stream.clone(), consumer: reader.consumer.clone(), step: None };
+    if let Some(retry) = client.retry() {
+        // The records that an earlier attempt has got are not ready any more.
+        let kind = wire::kind_of(&wire::encode_operation(&reader.fetch_command(0).into()));
+        query.step = Some(retry.key().first_step(kind));
+        return match client.read(query, Consistency::Latest).await {
+            Err(ClientError::Unavailable) => Err(ClientError::Unavailable),
+            // The fetch needs no feature, and has the better reason for a refusal.
+            answer => Ok(answer.unwrap_or(true)),
+        };
+    }
+    // The line is at the leader, so a short wait could end before each of its answers. The nearest copy is quicker.
+    if wait < QUERY_WAIT && has_lines(client) {
+        return Ok(matches!(timeout(wait, client.read(query, Consistency::Stale)).await, Ok(Ok(true))));
+    }
+    Ok(false)
 }

@@ -25,7 +25,7 @@ use super::sending::{DatedReply, Link};
 use super::{BoxFuture, ClientError, Consistency, RegionClient};
 
 /// How long a node may wait for records.
-const WAIT: Duration = Duration::from_secs(30);
+pub(crate) const WAIT: Duration = Duration::from_secs(30);
 /// The maximum size of a request with several records.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 

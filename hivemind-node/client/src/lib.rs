@@ -35,6 +35,7 @@ mod shared_reads;
 mod socket_owner;
 mod stop;
 mod transaction;
+mod waiter;
 mod watch_cursor;
 mod watcher;
 mod worker;

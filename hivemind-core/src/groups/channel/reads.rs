@@ -179,7 +179,7 @@ impl Reads {
                 Step::Send | Step::Silent(_) => {
                     let voter = match delivery.voter {
                         Some(failed) => voters.after(failed, ctx.node),
-None if self.lines_at.is_some() && is_about_line(voters.group, query) => self.lines_at,
+                        None if self.lines_at.is_some() && is_about_line(voters.group, query) => self.lines_at,
                         None => {
                             *chosen[usize::from(query.is_linearizable)].get_or_insert_with(|| voters.for_query(query.is_linearizable, ctx))
                         }

@@ -30,7 +30,8 @@ fn items(items: &[Item]) -> Bytes {
 fn the_encoding_of_the_channel_is_as_released() {
     Format::new("channel", 1_u8)
         .with::<Request>("Request")
-        .with::<Response>("Response").with_added_variant("Response::Leader", crate::wire::feature::V0_1_3)
+        .with::<Response>("Response")
+        .with_added_variant("Response::Leader", crate::wire::feature::V0_1_3)
         .with::<DuplicateFilter>("DuplicateFilter")
         .with_bytes("items", items(&[Item::Body("a".into()), Item::Refusal(GroupOutcome::Invalid)]))
         .assert_unchanged();

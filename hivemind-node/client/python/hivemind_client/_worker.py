@@ -31,7 +31,8 @@ class Worker:
         self._runtime = connection.runtime
         self._lifecycle = connection.lifecycle
         self._region = region
-        self._path = f"/api/v1/streams/{segment(stream)}/consumers/{segment(consumer)}"
+        self._consumers = f"/api/v1/streams/{segment(stream)}/consumers"
+        self._path = f"{self._consumers}/{segment(consumer)}"
         self._reader = uuid.uuid4().hex
         #: The request on its way that may take a record.
         self._taking: Request | None = None
@@ -84,8 +85,18 @@ class Worker:
             self._taking = None
             raise
         if record is None:
-            self._accept(await self._connection.send(self._post("fetch", {"max": 0}, WAIT)))
+            await self._wait()
         return record
+
+    async def _wait(self) -> None:
+        """Waits until there may be a record. Taking is a write of the region, so an idle worker does not try it after each request."""
+        while not self._lifecycle.closing.is_set():
+            start = time.monotonic()
+            self._accept(await self._connection.send(self._post("fetch", {"max": 0}, WAIT)))
+            if time.monotonic() - start < WAIT:
+                return
+            # A node that is cut off has no news either. There, this read fails, and the client goes to the next node.
+            await self._connection.send(Request("GET", self._consumers, {"region": self._region}))
 
     def _accept(self, response: httpx.Response) -> Record | None:
         """Notes the answer to a fetch."""

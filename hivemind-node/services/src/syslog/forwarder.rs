@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
-use hivemind_client::internal::{Refused as _, Requests as _, requests};
+use hivemind_client::internal::{ReaderTurns, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{ConsumerConfig, Delivery, Record, Settlement, StreamName, SubjectFilter};
@@ -120,13 +120,14 @@ impl Forwarder {
         let name = self.server.as_str().to_owned();
         let mut has_sent = false;
         let mut warning = None;
+        let mut turns = ReaderTurns::of(reader);
         loop {
             let ready = tokio::select! {
                 () = connection.closed() => {
                     let is_short = has_sent && start.elapsed() < MIN_CONNECTION;
                     return Ok(is_short.then(|| format!("the syslog server {name} closes connections at once, so messages may be lost; check its log")));
                 }
-                ready = reader.ready() => ready,
+                ready = turns.ready(reader) => ready,
             };
             let batch = match ready {
                 Ok(true) => reader.fetch(self.batch_size).await,

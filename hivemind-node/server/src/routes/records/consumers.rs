@@ -8,7 +8,7 @@ use hivemind_api::model::{
     RetriedRecords,
 };
 use hivemind_api::registry::TABLE;
-use hivemind_client::internal::{Refusal, requests};
+use hivemind_client::internal::{ReaderTurns, Refusal, is_fetch_useful, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _};
 use hivemind_core::regions::{ConsumerConfig, ConsumerStatus, Delivery, Record, Revision, Settlement, StreamName, SubjectFilter};
 use hivemind_services::web_hooks::WebHook;
@@ -217,14 +217,20 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let mut reader = ConsumerReader::new(region.client.clone(), stream, name, &id);
     // A fetch is a change of the region. A request that only waits for records asks for them first.
     let mut must_fetch = request.options.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
-    // The records that an earlier attempt has got are not ready any more.
-    must_fetch |= request.retry.is_some();
     for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {
         revisions.into_iter().for_each(|revision| reader.settle(Revision(revision), settlement));
     }
     let max = max.unwrap_or(1);
     // The region keeps the position of a consumer.
     let waiting = Waiting::start(request, async { true }).await?;
+    if !must_fetch {
+        must_fetch = region.in_time(is_fetch_useful(&reader, request.options.wait), ClientError::Unavailable).await?;
+        // The client only waits, and the wait is over.
+        if must_fetch && max == 0 && request.retry.is_none() {
+            return request.respond(&view, &Fetched { records: Vec::new(), gap: false });
+        }
+    }
+    let mut turns = ReaderTurns::of(&reader);
     let (delivered, gap) = loop {
         if must_fetch {
             // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.
@@ -238,7 +244,7 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
                 continue;
             }
         }
-        match waiting.wait_for(request, reader.ready()).await.transpose().map_err(api_error)? {
+        match waiting.wait_for(request, turns.ready(&mut reader)).await.transpose().map_err(api_error)? {
             // The client only waits, and may be gone. Its next fetch gets the records, and the news of a gap.
             Some(true) if max == 0 => break (Vec::new(), false),
             Some(has_records) => must_fetch = has_records,

@@ -1,0 +1,90 @@
+//! Waits in a line at a voter, which wakes one waiter for each record or free lock.
+
+use hivemind_records::internal::{Ticket, Wanted, requests};
+use hivemind_types::wire::feature::V0_1_3;
+use hivemind_types::wire::region::RegionName;
+use tokio::runtime::Handle;
+
+use crate::retry::has_records_3;
+use crate::sending::Requests as _;
+use crate::{ClientError, Consistency, RegionClient};
+
+/// Whether this client can stand in a line. Otherwise it must watch for changes, and wakes at each one.
+pub fn has_lines(client: &RegionClient) -> bool {
+    let Some(view) = client.node().ok().and_then(|node| node.view()) else { return false };
+    let state = &view.cluster_state;
+    let is_region_aboard = || {
+        let found = RegionName::new(&client.region).ok().and_then(|name| state.region(&name));
+        found.is_some_and(|(_, region)| state.ship_of_region(region).is_some())
+    };
+    // A place ashore would use the link of an idle ship, and its turn would hold up the others.
+    state.has_feature(V0_1_3) && has_records_3(&view) && (!state.is_aboard(view.node) || is_region_aboard())
+}
+
+/// A place in a line. If this is dropped before its turn, the place is given up.
+#[derive(Debug)]
+pub struct Waiter {
+    client: RegionClient,
+    wanted: Wanted,
+    id: u128,
+    ticket: Option<Ticket>,
+    /// Whether a voter may still give it a turn.
+    is_in_line: bool,
+}
+
+impl Waiter {
+    /// A waiter that joins the line with its first question.
+    pub fn new(client: &RegionClient, wanted: Wanted) -> Self {
+        Waiter::resume(client, wanted, client.batches.next(), None)
+    }
+
+    /// Continues the wait of an earlier request. Waiters with the same `id` share one place, and get their turn together.
+    pub fn resume(client: &RegionClient, wanted: Wanted, id: u128, ticket: Option<Ticket>) -> Self {
+        Waiter { client: client.clone(), wanted, id, ticket, is_in_line: false }
+    }
+
+    /// Whether its turn has come. It can `wait` for that, but not for long. If its attempt fails, it asks again from the same place.
+    /// Cancel safe.
+    ///
+    /// # Errors
+    /// [`ClientError::Unsupported`] unless the client [has lines](has_lines), or the error of the query.
+    pub async fn ask(&mut self, wait: bool) -> Result<bool, ClientError> {
+        if !has_lines(&self.client) {
+            return Err(ClientError::Unsupported);
+        }
+        self.is_in_line = true;
+        let query = requests::AwaitTurn { wanted: self.wanted.clone(), waiter: self.id, ticket: self.ticket, wait };
+        let turn = self.client.read(query, Consistency::Stale).await?;
+        self.ticket = Some(turn.ticket);
+        self.is_in_line = !turn.has_come;
+        Ok(turn.has_come)
+    }
+
+    /// Its place according to the last answer.
+    pub fn ticket(&self) -> Option<Ticket> {
+        self.ticket
+    }
+
+    /// After a turn: it stands behind all others when it asks again.
+    pub(crate) fn go_to_end(&mut self) {
+        self.ticket = None;
+    }
+
+    /// Leaves the place to a request that will [resume](Waiter::resume) the wait.
+    pub fn keep_place(mut self) {
+        self.is_in_line = false;
+    }
+}
+
+impl Drop for Waiter {
+    fn drop(&mut self) {
+        if self.is_in_line
+            && let Ok(runtime) = Handle::try_current()
+        {
+            let client = self.client.clone();
+            let leave = requests::LeaveLine { wanted: self.wanted.clone(), waiter: self.id };
+            // Not supervised: it ends with its query. If that fails, the place ends by itself.
+            runtime.spawn(async move { client.read(leave, Consistency::Stale).await });
+        }
+    }
+}
