@@ -120,6 +120,8 @@ pub struct Timers {
     entries: BTreeMap<(Time, u64), Timer>,
     /// When the last long delay was noticed.
     late: Option<Time>,
+    /// The time from which the [ticks of the node](Timers::align) count.
+    pub(crate) tick_origin: Option<Time>,
     /// The delays of the network, as `late` is the delay of this node.
     pub(crate) links: Links,
     /// This is here because no other part of a [`Context`](crate::context::Context) can get a field.
@@ -144,6 +146,16 @@ impl Timers {
         if let Some((&key, _)) = found {
             self.entries.remove(&key);
         }
+    }
+
+    /// The delay of a periodic timer. If its period is a multiple of `tick`, it ends with a tick of the node, so that all such timers share
+    /// their wake-ups. It is then shorter than the period by less than a tick.
+    pub(crate) fn align(&mut self, period: Duration, tick: Duration, now: Time) -> Duration {
+        if period.is_zero() || !period.as_nanos().is_multiple_of(tick.as_nanos()) {
+            return period;
+        }
+        let origin = *self.tick_origin.get_or_insert(now);
+        period - Duration::from_nanos((now.since(origin).as_nanos() % tick.as_nanos()) as u64)
     }
 
     /// Takes over the timers of `other`.
@@ -183,5 +195,19 @@ impl Timers {
     /// Removes all timers.
     pub fn clear(&mut self) {
         self.entries.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn periodic_timers_share_the_ticks_whenever_they_start_and_however_late_they_fire() {
+        let ms = Duration::from_millis;
+        let mut timers = Timers::default();
+        for (now, period, due) in [(7, 50, 57), (31, 50, 57), (58, 50, 107), (60, 200, 257), (420, 50, 457), (420, 70, 490)] {
+            assert_eq!(ms(now) + timers.align(ms(period), ms(50), Time::from_origin(ms(now))), ms(due));
+        }
     }
 }

@@ -245,16 +245,12 @@ impl Leader {
 
     fn arm_heartbeat_timer(&mut self, ctx: &mut Context<'_>) {
         let interval = ctx.settings.control.leader_heartbeat_interval;
-        if self.heartbeat_timer.arm(ctx.now.time, interval) {
-            ctx.set_timer(interval, Timer::LeaderHeartbeat);
-        }
+        self.heartbeat_timer.arm_periodic(interval, Timer::LeaderHeartbeat, ctx);
     }
 
     fn arm_review_timer(&mut self, ctx: &mut Context<'_>) {
         let round = ctx.settings.raft.tick * REVIEW_TICKS;
-        if self.review_timer.arm(ctx.now.time, round) {
-            ctx.set_timer(round, Timer::Housekeeping);
-        }
+        self.review_timer.arm_periodic(round, Timer::Housekeeping, ctx);
     }
 
     pub(super) fn handle_review_timer(&mut self, group: &mut ControlGroup, ctx: &mut Context<'_>) {

@@ -260,6 +260,7 @@ impl LentReplica {
             Some(workplace) => {
                 task.start = Some((Arc::clone(workplace), ctx.now, ctx.node, ctx.boot, ctx.rng.fork()));
                 task.timers.links = ctx.timers.links.clone();
+                task.timers.tick_origin = ctx.timers.tick_origin;
                 self.is_lent = true;
                 workplace.workers.start(task);
             }

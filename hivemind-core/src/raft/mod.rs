@@ -176,9 +176,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
 
 impl<S: StateMachine> RaftGroup<S> {
     fn arm_tick(&mut self, ctx: &mut Context<'_>) {
-        if self.tick_timer.arm(ctx.now.time, ctx.settings.raft.tick) {
-            ctx.set_timer(ctx.settings.raft.tick, Timer::RaftTick { group: self.id });
-        }
+        self.tick_timer.arm_periodic(ctx.settings.raft.tick, Timer::RaftTick { group: self.id }, ctx);
     }
 
     fn persist(&mut self, number: u64, writes: Vec<RaftWrite>) {

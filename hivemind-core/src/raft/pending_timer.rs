@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use crate::context::Context;
 use crate::time::Time;
+use crate::timers::Timer;
 
 /// Tracks whether a timer is set. Duplicate and early timers have no effect.
 #[derive(Debug, Default)]
@@ -16,6 +18,14 @@ impl PendingTimer {
         let is_new = self.due.is_none();
         self.due.get_or_insert(now + delay);
         is_new
+    }
+
+    /// Sets and schedules a timer that repeats, unless it is set. See [`Timers::align`](crate::timers::Timers::align).
+    pub(crate) fn arm_periodic(&mut self, period: Duration, timer: Timer, ctx: &mut Context<'_>) {
+        let delay = ctx.timers.align(period, ctx.settings.raft.tick, ctx.now.time);
+        if self.arm(ctx.now.time, delay) {
+            ctx.set_timer(delay, timer);
+        }
     }
 
     /// Whether the timer is due. If so, it is no longer set.

@@ -457,7 +457,8 @@ impl Machine {
         }
         self.with_copies(RegionCopies::finish_copy_repair);
         self.continue_after_lost_entries();
-        self.timers.set(self.now.time + self.settings.control.leader_heartbeat_interval, Timer::CheckCondition { round });
+        let delay = self.timers.align(self.settings.control.leader_heartbeat_interval, self.settings.raft.tick, self.now.time);
+        self.timers.set(self.now.time + delay, Timer::CheckCondition { round });
     }
 
     /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if `from` is `None`.
