@@ -229,6 +229,10 @@ impl EventLog {
     /// node is only a hint.
     pub fn on_peer_position(&mut self, peer: NodeId, index: Index, chain: u32, ctx: &mut Context<'_>) {
         let own = self.position().index;
+        // Almost every frame has this position, which needs no search in the tail.
+        if index == own && chain == Header::chain_prefix(&self.position()) {
+            return self.dissemination.mark_up_to_date(peer);
+        }
         if index > own {
             self.pull.on_peer_ahead(peer, index, &self.cluster_state, ctx);
         } else if self.tail.chain_at(index).is_some_and(|known| Header::chain_hash_prefix(&known) != chain) {

@@ -63,6 +63,9 @@ impl RegionLifecycle<'_> {
     /// Lets the regions that this node leads notice the failed hosts of its site.
     pub(crate) fn watch_site(&mut self, view: &View, settings: &Settings, now: Now) {
         for (_, group) in self.groups.iter_mut().filter(|(id, _)| id.is_created_region()) {
+            if view.site().is_none() {
+                return;
+            }
             group.watch_site(view, settings, now);
         }
     }

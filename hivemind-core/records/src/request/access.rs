@@ -292,7 +292,7 @@ pub struct AccessRules {
     now: Timestamp,
     are_grants_off: bool,
     /// The enabled features, on which the possible requests depend.
-    features: BTreeSet<FeatureName>,
+    features: Arc<BTreeSet<FeatureName>>,
     /// Says which ties to members last.
     cluster_state: Option<Arc<ClusterState>>,
     /// The generation and the index of the last event.
@@ -304,7 +304,7 @@ pub struct AccessRules {
 impl AccessRules {
     /// The rules of a cluster state, for no particular region.
     pub fn of(cluster_state: &ClusterState) -> Self {
-        let features = cluster_state.features().iter().cloned().collect();
+        let features = Arc::new(cluster_state.features().iter().cloned().collect());
         AccessRules {
             region: Arc::default(),
             members: cluster_state.members().clone(),

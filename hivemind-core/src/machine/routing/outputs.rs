@@ -36,7 +36,7 @@ impl Machine {
         }
         self.update_view();
         self.observe_runs();
-        if let Some(view) = self.views.current().filter(|view| view.site().is_some()) {
+        if let Some(view) = self.views.current() {
             self.groups.regions_mut().watch_site(view, &self.settings, self.now);
         }
         // A role that panicked is retried, even if the view does not change.

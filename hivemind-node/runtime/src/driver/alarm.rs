@@ -9,6 +9,13 @@ use tokio::time::{Instant, Sleep, sleep_until};
 pub(super) struct Alarm(Option<Pin<Box<Sleep>>>);
 
 impl Alarm {
+    /// Like [`Alarm::wait`], but a former deadline does not wake the thread.
+    pub(super) async fn wait_only_for(&mut self, due: Option<Instant>) {
+        // After a reset to a later time, tokio would still wake at the earlier one.
+        self.0.take_if(|sleep| Some(sleep.deadline()) != due);
+        self.wait(due).await;
+    }
+
     /// Waits until a time. `None`: for ever. Cancel safe.
     pub(super) async fn wait(&mut self, due: Option<Instant>) {
         let Some(due) = due else { return std::future::pending().await };

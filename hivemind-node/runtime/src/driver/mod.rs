@@ -391,7 +391,7 @@ impl DriverTask {
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             // Before the timers, whose deadlines they move.
             reports = self.transport.link_reports() => Wakeup::Links(reports),
-            () = self.alarm.wait(due) => Wakeup::Timeout,
+            () = self.alarm.wait_only_for(due) => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
             () = self.workers.finished() => Wakeup::Worker,
             Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
@@ -418,6 +418,7 @@ impl DriverTask {
             // First, so that it replaces no newer routes.
             self.batch.insert(0, self.pending.accept(Request::Publish { sections: vec![section], response }));
         }
+        let has_timeout = matches!(self.batch.last(), Some(AcceptedRequest::Input(MachineInput::Timeout)));
         for mut request in self.batch.drain(..) {
             if !request.is_only_queued() {
                 now = self.clock.now();
@@ -433,7 +434,9 @@ impl DriverTask {
         }
         let mut effects = std::mem::take(&mut self.effects);
         effects.extend(std::iter::from_fn(|| self.machine.poll_effect()));
-        self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
+        if effects.iter().any(|effect| matches!(effect, Effect::Store { .. })) {
+            self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
+        }
         self.pending.read_clock();
         // Before the writes, so that no answer waits for the sync of a later entry.
         self.workers.add_errands(&mut self.errand_budget);
@@ -444,9 +447,12 @@ impl DriverTask {
         self.effects = effects;
         // After the writes, so that the workers run while the disk syncs.
         self.workers.dispatch();
-        self.log_checker.review(requested_verifications(&self.machine));
-        if let Some(reopener) = &mut self.reopener {
-            reopener.review(&mut self.machine, &mut self.disk).await;
+        // Timers fire often enough, so no request has to wait for this.
+        if has_timeout || self.machine.awaits_group_logs() {
+            self.log_checker.review(requested_verifications(&self.machine));
+            if let Some(reopener) = &mut self.reopener {
+                reopener.review(&mut self.machine, &mut self.disk).await;
+            }
         }
         Ok(())
     }
