@@ -99,6 +99,8 @@ impl Write for LogWriter {
         let mut state = self.queue.state();
         if state.waiting.len() + lines.len() <= MAX_WAITING {
             state.waiting.extend_from_slice(lines);
+            // The thread may run at once, and would have to wait for the lock.
+            drop(state);
             self.queue.changed.notify_all();
         } else {
             state.dropped += count_lines(lines);
