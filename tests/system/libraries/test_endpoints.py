@@ -11,12 +11,14 @@ JSON = {"Content-Type": "application/json"}
 
 
 def for_each_client(story):
-    """All clients go through the story at the same time. The first endpoint of each is a relay of its own."""
+    """All clients go through the story at the same time. The endpoints of each are relays of its own; the story gets the first."""
 
     def test(site):
         def with_client(name):
-            with Relay(site.nodes[0]) as relay:
-                client = Driver(site, name, *COMMANDS[name], relay.url, site.endpoints[1])
+            with Relay(site.nodes[0]) as relay, Relay(site.nodes[1]) as second:
+                # Any passing error moves a client on, so it may use either endpoint when an answer must be lost.
+                second.loses = lambda path, answer: relay.loses(path, answer)
+                client = Driver(site, name, *COMMANDS[name], relay.url, second.url)
                 try:
                     story(site, relay, client)
                 finally:
