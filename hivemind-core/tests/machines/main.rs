@@ -62,4 +62,5 @@ mod unknown_data;
 mod vote_spread;
 mod voter_outages;
 mod voter_survey;
+mod wake_ups;
 mod write_costs;
