@@ -168,6 +168,10 @@ impl ReplicatedData for Region {
         self.0.topics(query)
     }
 
+    fn topic_key(topic: &RegionTopic) -> Option<u64> {
+        RegionState::topic_key(topic)
+    }
+
     fn take_changes(&mut self) -> Vec<RegionTopic> {
         self.0.take_changes()
     }

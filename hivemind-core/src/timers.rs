@@ -25,7 +25,7 @@ pub enum Timer {
         /// The group.
         group: GroupId,
     },
-    /// Retries or gives up the proposals and reads that a Raft group has not answered in time, or announces its last commit.
+    /// Retries or gives up the proposals and reads that a Raft group has not answered in time, or asks further followers.
     RaftRequests {
         /// The group.
         group: GroupId,

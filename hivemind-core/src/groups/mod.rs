@@ -34,6 +34,7 @@ pub(crate) mod health;
 pub(crate) mod history;
 mod installed_group;
 mod installed_lifecycle;
+mod interests;
 pub(crate) mod json_digest;
 mod leader_moves;
 mod opaque_copy;

@@ -23,8 +23,8 @@ use crate::error::UnknownData;
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupRequest};
-use crate::node_message::EncodedPeerMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
+use crate::node_message::{EncodedPeerMessage, Interest};
 use crate::raft::configuration::Configuration;
 use crate::raft::entry_panic::GroupPanic;
 use crate::raft::job::Job;
@@ -47,6 +47,10 @@ pub(super) enum ReplicaInput {
     Peer {
         from: NodeId,
         message: EncodedPeerMessage,
+    },
+    Interest {
+        from: NodeId,
+        interest: Interest,
     },
     Comparison {
         from: NodeId,
@@ -123,6 +127,7 @@ impl ReplicaInput {
                 ReplicaInput::Query { query, .. } => query.body.len(),
                 ReplicaInput::Message { .. }
                 | ReplicaInput::Comparison { .. }
+                | ReplicaInput::Interest { .. }
                 | ReplicaInput::ReadIndex(_)
                 | ReplicaInput::Inquiry(_)
                 | ReplicaInput::TransferLeadership { .. } => 0,

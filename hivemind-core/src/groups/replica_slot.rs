@@ -15,6 +15,7 @@ use super::clock_guard::ClockGuard;
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::health::STATE_MACHINE_PROBE;
+use super::interests::Interests;
 use super::orderly_stop::OrderlyStop;
 use super::program::ProgramRunner;
 use super::repairs::{self, Repairs};
@@ -50,6 +51,7 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     initial: D,
     group: Option<RaftGroup<ReplicatedState<D>>>,
     queries: QueryQueue<D>,
+    interests: Interests,
     /// It takes all queries if the data runs a program.
     program: ProgramRunner,
     /// Queries that wait until the machine has taken the answers of earlier ones, and the size of these answers in bytes.
@@ -89,6 +91,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             initial,
             group: None,
             queries: QueryQueue::default(),
+            interests: Interests::default(),
             program: ProgramRunner::default(),
             unasked: VecDeque::new(),
             answer_bytes: 0,
@@ -144,7 +147,11 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => {
                 self.outputs.push_back(ReplicaOutput::Unanswered { request, query })
             }
-            (Ok(answer), _) => self.add_answers(answer),
+            (Ok(None), _) => {}
+            (Ok(answer), _) => {
+                self.interests.on_read();
+                self.add_answers(answer);
+            }
             (Err(rule), Asker::Node(id)) => {
                 self.outputs.push_back(ReplicaOutput::Invalid(id.node, rule));
                 self.give_up(Some(asker));
@@ -280,6 +287,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         if !matches!(self.changes, DataChanges::None) || self.queries.has_due() {
             self.answer_queries(ctx);
         }
+        self.interests.on_waiting(self.queries.take_awaited(), ctx.now.time);
+        if let Some(group) = &self.group {
+            self.interests.announce(self.id, group, ctx);
+        }
     }
 
     /// As the leader, proposes the first command of its term. Proposes it again before the time of the log jumps.
@@ -381,6 +392,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.changes = DataChanges::None;
         self.problems = Arc::default();
         self.repairs = Repairs::default();
+        self.interests = Interests::default();
         self.versions = Versions::default();
         self.orderly_stop = OrderlyStop::default();
         self.damage = None;
@@ -519,6 +531,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 // A leader whose copy an operator has rejected just now must log that before it hands over.
                 self.versions.log_choice(group, ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
+                self.interests.expire(ctx.now.time);
                 self.tend_room(ctx);
                 let led = self.group.as_ref().filter(|group| group.is_leader()).and_then(RaftGroup::state);
                 self.problems = led.map(|state| state.data.problems(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
@@ -533,6 +546,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 self.versions.on_announcement(from, version, ctx.now.time)
             }
             ReplicaInput::Comparison { from, message } => group.handle_comparison(from, message, ctx),
+            ReplicaInput::Interest { from, interest } => self.interests.on_announcement(from, interest, group, ctx),
             ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
             ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
@@ -541,7 +555,14 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
             ReplicaInput::RewriteLog => group.rewrite_log(ctx.now.time),
             ReplicaInput::Persisted { number } => group.handle_persisted(number, ctx),
-            ReplicaInput::Unreachable { node } => group.handle_unreachable(node),
+            ReplicaInput::Unreachable { node } => {
+                if group.leader() == Some(node) {
+                    self.interests.on_connection_lost();
+                }
+                group.handle_unreachable(node);
+            }
+            // The caller may have got an outcome together with its commit, and must then find its write.
+            ReplicaInput::Query { asker, query } if !D::RUNS_PROGRAM && !group.has_applied_all() => self.unasked.push_back((asker, query)),
             ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),
         }
     }
@@ -595,7 +616,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     GroupOutput::OtherHistory => self.outputs.push_back(ReplicaOutput::OtherHistory),
                     GroupOutput::UnknownData(data) => self.outputs.push_back(ReplicaOutput::UnknownData(data)),
                     GroupOutput::LeaderChanged { leader: Some(_), term: _ } => self.outputs.push_back(ReplicaOutput::LeaderElected),
-                    GroupOutput::Applied { commands: _, events } => self.changes.extend(events),
+                    GroupOutput::Applied { commands: _, events } => {
+                        self.interests.on_applied(&events, group, ctx);
+                        self.changes.extend(events);
+                    }
                     GroupOutput::SnapshotInstalled => self.changes = DataChanges::All,
                     GroupOutput::LeaderChanged { leader: None, term: _ } | GroupOutput::LeadershipChanged { .. } | GroupOutput::Removed => {
                     }

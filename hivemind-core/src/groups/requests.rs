@@ -144,6 +144,7 @@ impl Requests {
                 response.send(place.group, id, id.node, ctx);
             }
             Incoming::Response(..) => {}
+            Incoming::Interest(interest) => _ = place.replica.push(ReplicaInput::Interest { from, interest }),
             Incoming::Peer(message) => _ = place.replica.push(ReplicaInput::Peer { from, message }),
             Incoming::Replica(GroupMessage::Query { id, query, is_linearizable }) => {
                 self.ask(Asker::Node(id), Query { request: query, is_linearizable }, place, ctx);

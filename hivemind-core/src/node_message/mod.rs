@@ -6,6 +6,7 @@ mod clock;
 pub(crate) mod comparison;
 pub(crate) mod copy_report;
 mod handover;
+mod interest;
 pub(crate) mod items;
 mod peer;
 mod site;
@@ -17,6 +18,7 @@ use self::channel::{Request, Response};
 pub(crate) use self::clock::ClockMessage;
 use self::comparison::ComparisonMessage;
 pub(crate) use self::handover::HandoverMessage;
+pub(crate) use self::interest::Interest;
 pub(crate) use self::peer::{EncodedPeerMessage, PeerMessage};
 pub(crate) use self::site::SiteMessage;
 use crate::control_outcome::ControlOutcome;
@@ -58,6 +60,10 @@ pub(crate) enum NodeMessage {
     Handover {
         group: GroupId,
         message: HandoverMessage,
+    },
+    Interest {
+        group: GroupId,
+        interest: Interest,
     },
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.

@@ -132,23 +132,29 @@ fn step_without_sending_entries(raft: &mut Raft<RaftLog>, response: Message) -> 
 /// Joins consecutive append messages to the same follower, up to the size limit. The option `batch_append` of raft-rs has no limit.
 pub(super) fn join_appends(messages: Vec<Message>) -> Vec<Message> {
     let is_append = |message: &Message| message.get_msg_type() == MessageType::MsgAppend;
-    let entry_bytes = |message: &Message| message.entries.iter().map(|entry| u64::from(entry.compute_size())).sum::<u64>();
     let mut joined: Vec<Message> = Vec::with_capacity(messages.len());
     for mut message in messages {
-        let earlier = joined.iter_mut().rev().find(|earlier| earlier.to == message.to && is_append(earlier)).filter(|earlier| {
-            is_append(&message)
-                && (earlier.term, earlier.index + earlier.entries.len() as u64) == (message.term, message.index)
-                && (message.entries.is_empty() || entry_bytes(earlier) + entry_bytes(&message) <= MAX_MESSAGE_BYTES)
-        });
-        match earlier {
-            Some(earlier) => {
-                message.take_entries().into_iter().for_each(|entry| earlier.entries.push(entry));
-                earlier.commit = message.commit;
-            }
-            None => joined.push(message),
+        let earlier = joined.iter_mut().rev().find(|earlier| earlier.to == message.to && is_append(earlier));
+        if !(is_append(&message) && earlier.is_some_and(|earlier| join(earlier, &mut message))) {
+            joined.push(message);
         }
     }
     joined
+}
+
+/// Moves the content of an append message into an earlier one, if it continues that and fits. Returns whether it did.
+pub(super) fn join(earlier: &mut Message, later: &mut Message) -> bool {
+    let entry_bytes = |message: &Message| message.entries.iter().map(|entry| u64::from(entry.compute_size())).sum::<u64>();
+    let continues = earlier.term == later.term && earlier.index + earlier.entries.len() as u64 == later.index;
+    let fits = earlier.entries.is_empty() || later.entries.is_empty() || entry_bytes(earlier) + entry_bytes(later) <= MAX_MESSAGE_BYTES;
+    if !continues || !fits {
+        return false;
+    }
+    for entry in later.take_entries() {
+        earlier.entries.push(entry);
+    }
+    earlier.commit = later.commit;
+    true
 }
 
 #[cfg(test)]

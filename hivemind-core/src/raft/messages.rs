@@ -5,14 +5,13 @@
 use bytes::Bytes;
 
 use super::raft_node::StepResult;
-use super::{GroupOutput, LogLoss, RaftGroup, StateMachine, commit_notice, message_validation};
+use super::{GroupOutput, LogLoss, RaftGroup, StateMachine, message_validation};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
 use crate::node_message::{NodeMessage, PeerMessage};
-use crate::timers::Timer;
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Sends a message to the same group on another node.
@@ -21,15 +20,35 @@ impl<S: StateMachine> RaftGroup<S> {
         ctx.transmit(to, channel, message);
     }
 
+    /// Sends the entries and the commit that the leader has deferred for the selected followers.
+    pub(super) fn send_deferred(&mut self, is_selected: impl Fn(NodeId) -> bool, ctx: &mut Context<'_>) {
+        let messages = self.raft.release_deferred(is_selected, ctx.now.time);
+        self.send_raft_messages(messages, ctx);
+    }
+
+    /// Lets the leader defer messages for a follower. For the rest of the term, the owner must call [`RaftGroup::note_reader`] for it.
+    pub(crate) fn track_readers(&mut self, node: NodeId) {
+        self.raft.rounds.track_readers(node);
+    }
+
+    /// A follower has a reader. It gets what was deferred, and the next entries at once.
+    pub(crate) fn note_reader(&mut self, node: NodeId, ctx: &mut Context<'_>) {
+        self.raft.rounds.on_reader(node);
+        self.send_deferred(|follower| follower == node, ctx);
+    }
+
     /// Remembers from which node a request arrived.
     pub(crate) fn record_forwarder(&mut self, of: NodeId, from: NodeId) {
         self.forwarders.record(of, from);
     }
 
     /// Answers a request of another node, directly and through the voter that forwarded it. A large answer takes only the way of its request.
-    pub(super) fn answer(&self, to: NodeId, answer: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
+    pub(super) fn answer(&mut self, to: NodeId, answer: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
+        let forwarder = self.forwarders.of(to);
+        // A caller that has its answer may read the data there next.
+        self.send_deferred(|follower| follower == to || Some(follower) == forwarder, ctx);
         let (channel, message) = S::wrap(self.id, Channel::Ordered, answer);
-        if let Some(forwarder) = self.forwarders.of(to) {
+        if let Some(forwarder) = forwarder {
             ctx.transmit(forwarder, channel, message.clone());
             if channel == Channel::Bulk {
                 return;
@@ -84,12 +103,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.is_log_full() && message_validation::has_entries(bytes) {
             return Ok(());
         }
-        let committed = self.raft.commit_index();
-        let stepped = self.raft.step(from, bytes, self.commit_notice.may_wait)?;
-        if S::HAS_LARGE_STATE && self.is_leader() && self.raft.commit_index() > committed && self.commit_notice.on_commit(ctx.now.time) {
-            ctx.set_timer(commit_notice::MAX_DELAY, Timer::RaftRequests { group: self.id });
-        }
-        match stepped {
+        match self.raft.step(from, bytes)? {
             StepResult::Handled => self.contacts.record(from, self.raft.leader(), ctx.now.time),
             StepResult::Ignored => {}
             StepResult::Read(message) => self.handle_read_message(from, message, ctx)?,

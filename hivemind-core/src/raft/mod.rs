@@ -37,7 +37,6 @@
 
 mod backlog;
 pub(crate) mod client;
-mod commit_notice;
 mod comparison;
 mod config;
 pub(crate) mod configuration;
@@ -69,6 +68,7 @@ mod record_transfer;
 mod recovery;
 mod repair_counts;
 pub(crate) mod replay;
+mod rounds;
 mod slow_links;
 mod snapshot_job;
 pub(crate) mod snapshot_transfer;
@@ -87,7 +87,6 @@ use hivemind_records::store::Files;
 use raft::eraftpb::HardState;
 
 use backlog::Backlog;
-use commit_notice::CommitNotice;
 use comparison::Comparison;
 use contacts::Contacts;
 pub(crate) use difference::DifferingState;
@@ -104,6 +103,7 @@ pub(crate) use raft_node::Progress;
 use raft_node::{Offer, RaftNode};
 pub use recovery::{LogEnd, RecoverError};
 pub use repair_counts::RepairCounts;
+pub(crate) use rounds::READER_ENTRIES;
 use snapshot_job::SnapshotJobs;
 use snapshots::Renewal;
 pub(crate) use snapshots::{EncodedSnapshot, SnapshotBuilder, encode_snapshot};
@@ -138,7 +138,8 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     skipped_ticks: u32,
     /// Committed entries that [`RaftGroup::process_log`] has left.
     backlog: Backlog<S>,
-    commit_notice: CommitNotice,
+    /// The time of the timer that notices a late round.
+    round_timer: Option<Time>,
     comparison: Comparison<S>,
     clock: LogClock,
     /// The last proposal that sets the log clock back.
@@ -179,6 +180,21 @@ impl<S: StateMachine> RaftGroup<S> {
         self.tick_timer.arm_periodic(ctx.settings.raft.tick, Timer::RaftTick { group: self.id }, ctx);
     }
 
+    /// The timer ends with its round. Otherwise, each lone write would wake the node once more.
+    fn update_round_timer(&mut self, ctx: &mut Context<'_>) {
+        let late_at = self.raft.rounds.late_at();
+        if late_at == self.round_timer {
+            return;
+        }
+        let timer = Timer::RaftRequests { group: self.id };
+        if let Some(outdated) = std::mem::replace(&mut self.round_timer, late_at) {
+            ctx.timers.cancel(outdated, timer);
+        }
+        if let Some(late_at) = late_at {
+            ctx.timers.set(late_at, timer);
+        }
+    }
+
     fn persist(&mut self, number: u64, writes: Vec<RaftWrite>) {
         let writes = writes.into_iter().map(|write| Write::Raft { group: self.id, write }).collect();
         self.outputs.push_back(GroupOutput::Persist { number, writes });
@@ -202,6 +218,8 @@ impl<S: StateMachine> RaftGroup<S> {
     /// The part of [`RaftGroup::process`] that does not change or encode the state. Returns false if entries must be applied; then `process`
     /// must come before the next input.
     pub(crate) fn process_log(&mut self, ctx: &mut Context<'_>) -> bool {
+        let overdue = self.raft.advance_rounds(ctx.now.time);
+        self.send_raft_messages(overdue, ctx);
         self.append_held(ctx);
         while self.unknown_data.is_none()
             && !self.backlog.has_work()
@@ -209,6 +227,7 @@ impl<S: StateMachine> RaftGroup<S> {
         {
             self.handle_ready(ready, ctx);
         }
+        self.update_round_timer(ctx);
         if !self.backlog.has_work() && self.unknown_data.is_none() {
             self.update_leadership(ctx);
             self.answer_confirmed_reads(ctx);
@@ -256,6 +275,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 self.persist(number, writes);
             }
         }
+        self.send_deferred(|_| true, ctx);
         self.tend_backlog(ctx.now.time);
         self.await_large_frames(ctx);
         self.continue_snapshots(ctx);

@@ -115,7 +115,7 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    /// Appends a proposal to the log as the leader, as soon as the last entries are durable on this node. All proposals that arrive meanwhile
+    /// Appends a proposal to the log as the leader, with the next round. All proposals that arrive meanwhile
     /// share one write and one message to each follower.
     pub(crate) fn append_with_next_write(&mut self, proposal: Proposal<S::Command>, deadline: Time) {
         self.pending.proposals.insert(proposal.id, PendingProposal { stage: Stage::Held, deadline });
@@ -136,9 +136,10 @@ impl<S: StateMachine> RaftGroup<S> {
         Some(state)
     }
 
-    /// Appends the held proposals if the last entries are durable.
+    /// Appends the held proposals if the last entries are durable, and their round is over, late or slow.
     pub(super) fn append_held(&mut self, ctx: &mut Context<'_>) {
-        if self.held.is_empty() || (self.raft.is_leader() && self.raft.oldest_log_write().is_some()) {
+        let is_busy = self.raft.oldest_log_write().is_some() || self.raft.rounds.late_at().is_some();
+        if self.held.is_empty() || (self.raft.is_leader() && is_busy) {
             return;
         }
         let mut batch = Append::default();
@@ -188,12 +189,10 @@ impl<S: StateMachine> RaftGroup<S> {
             self.progress_at = ctx.now.time;
         }
         let is_appended = self.raft.propose(proposals.iter().map(|(id, _)| *id).zip(encoded));
-        if is_appended && !proposals.is_empty() {
-            let is_from_follower = proposals.iter().any(|(id, _)| id.node != self.node && self.is_in_group(id.node));
-            self.commit_notice.on_append(is_from_follower, ctx.now.time);
-        }
+        let last_index = self.raft.last_index();
         for (id, deadline) in proposals {
             if is_appended {
+                self.raft.rounds.on_proposal(id.node, last_index);
                 self.pending.proposals.insert(id, PendingProposal { stage: Stage::Appended, deadline });
             } else {
                 self.send_outcome(id, NotApplied::Busy.into(), ctx);
@@ -265,12 +264,9 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Gives up requests whose timeout is over, and sends a notice of a commit that has waited.
+    /// Gives up requests whose timeout is over.
     pub(crate) fn handle_request_timer(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        if self.commit_notice.on_timer(now) {
-            self.raft.announce_commit();
-        }
         if !self.pending.timer.fire(now) {
             return;
         }

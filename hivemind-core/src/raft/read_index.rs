@@ -130,6 +130,7 @@ impl<S: StateMachine> RaftGroup<S> {
             return Err("a read in the name of another node");
         }
         self.record_forwarder(id.node, from);
+        self.note_reader(id.node, ctx);
         let max_reads = ctx.settings.raft.max_proposals;
         let exceeds_share = !self.is_in_group(id.node) && self.pending.remote_reads_from(id.node) >= max_reads / REQUEST_SHARE;
         if self.raft.is_leader() && self.pending.remote_reads.len() < max_reads && !exceeds_share {

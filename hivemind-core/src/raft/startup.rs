@@ -15,7 +15,6 @@ use hivemind_records::store::Files;
 use raft::eraftpb::HardState;
 
 use super::backlog::Backlog;
-use super::commit_notice::CommitNotice;
 use super::comparison::Comparison;
 use super::contacts::Contacts;
 use super::forwarders::Forwarders;
@@ -119,7 +118,7 @@ impl<S: StateMachine> RaftGroup<S> {
             held: VecDeque::new(),
             progress_at: ctx.now.time,
             skipped_ticks: 0,
-            commit_notice: CommitNotice::default(),
+            round_timer: None,
             clock,
             clock_correction: None,
             outputs: VecDeque::new(),

@@ -3,7 +3,8 @@
 use hivemind_types::wire::run::RunId;
 
 use super::config::StreamConfig;
-use super::names::{StreamName, Subject, SubjectFilter};
+use super::effect_hash::EffectHash;
+use super::names::{RUNS_STREAM, StreamName, Subject, SubjectFilter};
 
 /// A part of a region that can change alone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,6 +20,17 @@ pub enum RegionTopic {
 }
 
 impl RegionTopic {
+    /// A hash of its stream. Runs have none, because each voter follows them without a query.
+    pub(crate) fn key(&self) -> Option<u64> {
+        match self {
+            RegionTopic::Records(stream, _) if stream.as_str() == RUNS_STREAM => None,
+            RegionTopic::Stream(stream) | RegionTopic::Consumer(stream, _) | RegionTopic::Records(stream, _) => {
+                Some(EffectHash::new(0).bytes(stream.as_str().as_bytes()).finish())
+            }
+            RegionTopic::Run(_) => None,
+        }
+    }
+
     /// The topics of new records. Those that a record shares with the one before it are not repeated.
     pub(crate) fn of_records(stream: &StreamName, config: StreamConfig, subjects: &[Subject]) -> impl Iterator<Item = RegionTopic> {
         let earlier = std::iter::once(None).chain(subjects.iter().map(Some));

@@ -60,6 +60,8 @@ pub struct QueryQueue<D: ReplicatedData> {
     next: u64,
     by_topic: BTreeSet<(D::Topic, u64)>,
     by_request: BTreeMap<ProposalId, u64>,
+    /// See [`QueryQueue::take_awaited`].
+    awaited: BTreeSet<u64>,
     /// The last revision of the data whose changes the queries have seen.
     seen: u64,
     /// The queries that compete, so that a change answers only some of them.
@@ -74,6 +76,7 @@ impl<D: ReplicatedData> Default for QueryQueue<D> {
             next: 0,
             by_topic: BTreeSet::new(),
             by_request: BTreeMap::new(),
+            awaited: BTreeSet::new(),
             seen: 0,
             lines: Lines::default(),
         }
@@ -147,6 +150,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
             return Some((query.asker, None));
         }
         query.topics = from.data.topics(&query.query);
+        self.awaited.extend(query.topics.iter().filter_map(D::topic_key));
         self.by_topic.extend(query.topics.iter().map(|topic| (topic.clone(), number)));
         if let Asker::Node(id) = query.asker {
             self.by_request.insert(id, number);
@@ -187,6 +191,11 @@ impl<D: ReplicatedData> QueryQueue<D> {
     /// Whether nothing waits for a change, or for a time.
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty() && self.lines.is_empty() && !self.has_due()
+    }
+
+    /// The [keys](ReplicatedData::topic_key) of the topics for which queries have begun to wait since the last call.
+    pub fn take_awaited(&mut self) -> BTreeSet<u64> {
+        std::mem::take(&mut self.awaited)
     }
 
     /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or answers for other waiters of a line.

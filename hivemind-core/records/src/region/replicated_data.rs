@@ -117,6 +117,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Vec::new()
     }
 
+    /// The number by which a follower tells its leader that queries wait for a topic. Topics may share one. `None`: all followers need each
+    /// change at once.
+    fn topic_key(_topic: &Self::Topic) -> Option<u64> {
+        None
+    }
+
     /// The topics that commands have changed since the last call.
     fn take_changes(&mut self) -> Vec<Self::Topic> {
         Vec::new()

@@ -118,6 +118,10 @@ impl ReplicatedData for RegionState {
         queries::topics_of(&self.data.streams, &query.clone().into())
     }
 
+    fn topic_key(topic: &RegionTopic) -> Option<u64> {
+        topic.key()
+    }
+
     fn take_changes(&mut self) -> Vec<RegionTopic> {
         self.data.streams.take_changes()
     }

@@ -11,7 +11,7 @@ use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::node_message::batch::{Batch, BatchOutcome, Form, MAX_COMMAND_BYTES};
 use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response};
 use crate::node_message::items::ITEM_OVERHEAD;
-use crate::node_message::{EncodedPeerMessage, NodeMessage};
+use crate::node_message::{EncodedPeerMessage, Interest, NodeMessage};
 use crate::raft::NotApplied;
 use crate::time::Timestamp;
 use crate::wire::codec;
@@ -146,6 +146,7 @@ pub(crate) fn wrap(group: GroupId, channel: Channel, message: BatchMessage) -> (
 pub(crate) enum Incoming {
     Replica(BatchMessage),
     Peer(EncodedPeerMessage),
+    Interest(Interest),
     Request(ProposalId, Request),
     Response(ProposalId, Response),
 }
@@ -164,7 +165,7 @@ impl Incoming {
                 matches!(message, GroupMessage::Forward(_) | GroupMessage::ReadIndex { .. } | GroupMessage::Query { .. })
             }
             Incoming::Peer(_) | Incoming::Request(..) => true,
-            Incoming::Response(..) => false,
+            Incoming::Interest(_) | Incoming::Response(..) => false,
         }
     }
 
@@ -189,6 +190,7 @@ impl Incoming {
                 let id = ProposalId { counter, ..id };
                 Ok(Incoming::Replica(GroupMessage::Outcome { id, outcome: BatchOutcome::Each(outcomes) }))
             }
+            Incoming::Interest(Interest::Keys(keys)) if keys.len() > Interest::MAX_KEYS => Err(MALFORMED),
             other => Ok(other),
         }
     }

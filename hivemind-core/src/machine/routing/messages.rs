@@ -60,6 +60,7 @@ impl Machine {
             NodeMessage::Response { group, asker, response } => {
                 return self.dispatch_to_group(from, group, Incoming::Response(asker, response));
             }
+            NodeMessage::Interest { group, interest } => return self.dispatch_to_group(from, group, Incoming::Interest(interest)),
             NodeMessage::Comparison { group, message } => return self.dispatch_comparison(from, group, message),
             NodeMessage::Clock(message) => self.steady_clock.handle_message(from, message, &mut context!(self)),
             NodeMessage::Handover { group, message } => self.with_copies(|copies, host| copies.handle_handover(from, group, message, host)),

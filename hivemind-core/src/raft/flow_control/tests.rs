@@ -93,7 +93,7 @@ impl Group {
 
     fn deliver(&mut self, message: &Message) {
         let node = self.nodes.get_mut(&NodeId::from_u64(message.to)).unwrap();
-        node.step(NodeId::from_u64(message.from), &raft_log::protobuf_bytes(message), false).expect("a valid message");
+        node.step(NodeId::from_u64(message.from), &raft_log::protobuf_bytes(message)).expect("a valid message");
     }
 
     /// Delivers held messages until none of them matches.

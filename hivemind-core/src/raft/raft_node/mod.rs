@@ -9,6 +9,7 @@
 //! last step. So a crash cannot take back what another node has heard. A leader may send entries while it writes them, because raft-rs
 //! counts its own copy only when that is durable.
 
+mod elections;
 mod lost_entries;
 mod reads;
 mod snapshots;
@@ -31,20 +32,18 @@ use super::log_entry::{self, EntryContent};
 use super::log_loss::LogLoss;
 use super::message_validation::{self, Receiver};
 use super::raft_log::{self, EarlyEntry, RaftLog};
+use super::rounds::{self, Rounds};
 use super::snapshot_transfer::{SnapshotReceiver, SnapshotSender};
 use super::{StateMachine, config, flow_control};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::message::SnapshotChunk;
-use crate::rng::split_mix;
 use crate::settings::Settings;
 use crate::storage::RaftWrite;
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::event::VotingStatus;
 
-/// An election waits for about this many writes, one after the other.
-const WRITES_PER_ELECTION: usize = 4;
 /// A follower has caught up if it lacks at most this many entries.
 const CAUGHT_UP_LAG: u64 = 16;
 
@@ -122,6 +121,8 @@ pub(super) struct RaftNode<S> {
     /// The last seen role, leader and term. Election timeouts depend on the number of changes.
     last_role: (StateRole, u64, u64),
     role_changes: u64,
+    /// Whether a voter with a shorter log has asked for votes since the last message of a leader.
+    is_ahead_of_candidate: bool,
     /// The term at the start, and the number of ticks since. `None` after the first election, or contact with a leader.
     start: Option<(u64, u64)>,
     pending_writes: VecDeque<PendingWrite>,
@@ -141,6 +142,8 @@ pub(super) struct RaftNode<S> {
     /// The snapshots that this leader is sending, by recipient.
     outgoing_snapshots: BTreeMap<NodeId, SnapshotSender>,
     bulk_appends: BulkAppends,
+    /// Only a region uses it. The control plane writes rarely, and all its voters wait for its events.
+    pub(super) rounds: Rounds,
     /// The snapshot that this node is receiving.
     incoming_snapshot: Option<SnapshotReceiver>,
     /// The files that the snapshot of the log names.
@@ -166,6 +169,7 @@ impl<S: StateMachine> RaftNode<S> {
             raft,
             last_role,
             role_changes: 0,
+            is_ahead_of_candidate: false,
             start: Some((written.term, 0)),
             pending_writes: VecDeque::new(),
             next_number: 1,
@@ -178,6 +182,7 @@ impl<S: StateMachine> RaftNode<S> {
             write_latency: Duration::ZERO,
             outgoing_snapshots: BTreeMap::new(),
             bulk_appends: BulkAppends::default(),
+            rounds: Rounds::default(),
             incoming_snapshot: None,
             snapshot_files: Vec::new(),
             received_state: None,
@@ -234,7 +239,7 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Whether a configuration change or a leadership transfer may be in progress.
     pub(super) fn is_changing(&self) -> bool {
-        self.raft.raft.has_pending_conf() || self.is_transferring_leadership()
+        rounds::is_changing(&self.raft.raft)
     }
 
     /// Whether a node is a voter or learner in raft-rs' configuration.
@@ -257,9 +262,9 @@ impl<S: StateMachine> RaftNode<S> {
         })
     }
 
-    /// Whether a follower has almost all entries. Always false if it has not acknowledged any.
+    /// Whether a follower has almost all entries that are not deferred. Always false if it has not acknowledged any.
     pub(super) fn has_caught_up(&self, node: NodeId) -> bool {
-        let last = self.raft.raft.raft_log.last_index();
+        let last = self.last_index().saturating_sub(self.rounds.deferred_entries(node));
         self.raft.raft.prs().get(node.as_u64()).is_some_and(|progress| progress.matched > 0 && progress.matched + CAUGHT_UP_LAG >= last)
     }
 
@@ -342,39 +347,6 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.ping();
     }
 
-    /// Asks for votes every few ticks after the start, because all voters may have restarted. Voters that have a leader ignore
-    /// that (pre-vote).
-    fn campaign_after_start(&mut self) {
-        const TICKS: u64 = 40;
-        const MEAN_INTERVAL: u64 = 3;
-        let raft = &self.raft.raft;
-        self.start = self.start.filter(|(term, ticks)| *term == raft.term && raft.leader_id == 0 && *ticks < TICKS);
-        let Some((_, ticks)) = &mut self.start else { return };
-        *ticks += 1;
-        if raft.promotable() && split_mix(&mut (self.seed ^ *ticks)).is_multiple_of(MEAN_INTERVAL) {
-            self.campaign();
-        }
-    }
-
-    /// Sets a deterministic election timeout. It depends on the seed, the node, the term and the number of role
-    /// changes. raft-rs would draw a new random one after each role change.
-    fn set_election_timeout(&mut self) {
-        // An election needs several writes. On slow disks, a shorter timeout would end each election before its result.
-        let write_ticks = (self.write_latency.as_millis() / self.tick.as_millis().max(1)) as usize;
-        let slow_disk_ticks = if write_ticks > 2 { write_ticks * WRITES_PER_ELECTION } else { 0 };
-        let election_timeout = self.raft.raft.election_timeout();
-        let min_timeout = (election_timeout + slow_disk_ticks).min(election_timeout * config::MAX_TIMEOUT_FACTOR / 2);
-        let mut state = self.seed ^ self.raft.raft.term.rotate_left(32) ^ self.role_changes;
-        let spread = (min_timeout as u64).saturating_sub(1).max(1);
-        // The followers of a leader take turns, so the first one need not wait for chance.
-        let raft = &self.raft.raft;
-        let place = raft.prs().conf().voters().ids().iter().filter(|voter| *voter < raft.id && *voter != raft.leader_id).count() as u64;
-        let delay = if raft.leader_id == 0 || slow_disk_ticks > 0 { split_mix(&mut state) % spread } else { place * spread / 3 };
-        // One tick above the minimum: by then, the leases of the other voters on the old leader have expired too.
-        let timeout = min_timeout + 1 + delay as usize;
-        self.raft.raft.set_randomized_election_timeout(timeout.min(2 * min_timeout - 1));
-    }
-
     fn track_role(&mut self) {
         let now = (self.raft.raft.state, self.raft.raft.leader_id, self.raft.raft.term);
         if now != self.last_role {
@@ -392,11 +364,11 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
-    /// Handles a raft-rs message from another node. If `expects_entries` is set, the followers get no notice of a commit.
+    /// Handles a raft-rs message from another node.
     ///
     /// # Errors
     /// The reason why the message is invalid. The sender is at fault.
-    pub(super) fn step(&mut self, from: NodeId, bytes: &Bytes, expects_entries: bool) -> Result<StepResult, &'static str> {
+    pub(super) fn step(&mut self, from: NodeId, bytes: &Bytes) -> Result<StepResult, &'static str> {
         let receiver = Receiver {
             node: self.id,
             last_index: self.raft.raft.raft_log.last_index(),
@@ -419,13 +391,18 @@ impl<S: StateMachine> RaftNode<S> {
             return Ok(StepResult::Ignored);
         }
         let last_sent = (message.get_msg_type() == MessageType::MsgAppend).then(|| message.index + message.entries.len() as u64);
-        // If further entries are on their way, the followers learn of this commit with the next entries, or with the commit of the last one.
-        self.raft.skip_bcast_commit(expects_entries || (S::HAS_LARGE_STATE && message.index < receiver.last_index));
+        let is_notice = last_sent == Some(message.index) && message.context == rounds::COMMIT_NOTICE;
+        let term = message.term;
+        let earlier_messages = self.raft.raft.msgs.len();
+        self.note_candidate(&message);
         let stepped =
             flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
-        self.raft.skip_bcast_commit(false);
         if let Some(last_sent) = last_sent {
             self.limit_acknowledgement(last_sent);
+        }
+        // The leader must still hear of a gap, or of a later term.
+        if is_notice && self.raft.raft.msgs.len() > earlier_messages {
+            self.raft.raft.msgs.pop_if(|response| !response.reject && response.term == term);
         }
         self.track_role();
         Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
@@ -455,11 +432,16 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.raft.raft_log.committed
     }
 
-    /// Sends the commit index to the followers, as the leader.
-    pub(super) fn announce_commit(&mut self) {
-        if self.is_leader() {
-            self.raft.raft.bcast_append();
-        }
+    /// See [`Rounds::advance`].
+    pub(super) fn advance_rounds(&mut self, now: Time) -> Vec<RaftMessage> {
+        let messages = self.rounds.advance(&self.raft.raft, now);
+        self.take_raft_messages(messages, now)
+    }
+
+    /// See [`Rounds::release`].
+    pub(super) fn release_deferred(&mut self, is_selected: impl Fn(NodeId) -> bool, now: Time) -> Vec<RaftMessage> {
+        let messages = self.rounds.release(&self.raft.raft, is_selected, now);
+        self.take_raft_messages(messages, now)
     }
 
     /// Appends an encoded proposal that is applied before the entry with this index.
@@ -561,6 +543,9 @@ impl<S: StateMachine> RaftNode<S> {
         // could later send different entries in the same term.
         if self.raft.raft.term > self.durable_term {
             delayed.append(&mut immediate);
+        }
+        if S::HAS_LARGE_STATE {
+            immediate = self.rounds.dispatch(&self.raft.raft, immediate, now);
         }
         // These only prove that this node is alive. On slow disks, the leader would otherwise lose its quorum.
         let heartbeat_responses = delayed

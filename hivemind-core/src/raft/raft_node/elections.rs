@@ -1,0 +1,62 @@
+//! Decides when a follower asks for votes.
+
+use raft::eraftpb::{Message, MessageType};
+
+use super::RaftNode;
+use crate::raft::{StateMachine, config};
+use crate::rng::split_mix;
+
+/// An election waits for about this many writes, one after the other.
+const WRITES_PER_ELECTION: usize = 4;
+
+impl<S: StateMachine> RaftNode<S> {
+    /// Asks for votes every few ticks after the start, because all voters may have restarted. Voters that have a leader ignore
+    /// that (pre-vote).
+    pub(super) fn campaign_after_start(&mut self) {
+        const TICKS: u64 = 40;
+        const MEAN_INTERVAL: u64 = 3;
+        let raft = &self.raft.raft;
+        self.start = self.start.filter(|(term, ticks)| *term == raft.term && raft.leader_id == 0 && *ticks < TICKS);
+        let Some((_, ticks)) = &mut self.start else { return };
+        *ticks += 1;
+        if raft.promotable() && split_mix(&mut (self.seed ^ *ticks)).is_multiple_of(MEAN_INTERVAL) {
+            self.campaign();
+        }
+    }
+
+    /// Sets a deterministic election timeout. It depends on the seed, the node, the term and the number of role
+    /// changes. raft-rs would draw a new random one after each role change.
+    pub(super) fn set_election_timeout(&mut self) {
+        // An election needs several writes. On slow disks, a shorter timeout would end each election before its result.
+        let write_ticks = (self.write_latency.as_millis() / self.tick.as_millis().max(1)) as usize;
+        let slow_disk_ticks = if write_ticks > 2 { write_ticks * WRITES_PER_ELECTION } else { 0 };
+        let election_timeout = self.raft.raft.election_timeout();
+        let min_timeout = (election_timeout + slow_disk_ticks).min(election_timeout * config::MAX_TIMEOUT_FACTOR / 2);
+        let mut state = self.seed ^ self.raft.raft.term.rotate_left(32) ^ self.role_changes;
+        let spread = (min_timeout as u64).saturating_sub(1).max(1);
+        // The followers of a leader take turns, so the first one need not wait for chance.
+        let raft = &self.raft.raft;
+        let place = raft.prs().conf().voters().ids().iter().filter(|voter| *voter < raft.id && *voter != raft.leader_id).count() as u64;
+        let delay = if raft.leader_id == 0 || slow_disk_ticks > 0 {
+            split_mix(&mut state) % spread
+        } else if self.is_ahead_of_candidate {
+            place.saturating_sub(1)
+        } else {
+            place * spread / 3
+        };
+        // One tick above the minimum: by then, the leases of the other voters on the old leader have expired too.
+        let timeout = min_timeout + 1 + delay as usize;
+        self.raft.raft.set_randomized_election_timeout(timeout.min(2 * min_timeout - 1));
+    }
+
+    /// The follower whose turn is first may lack entries that the leader has deferred. It cannot win then, so this one takes its turn.
+    pub(super) fn note_candidate(&mut self, message: &Message) {
+        match message.get_msg_type() {
+            MessageType::MsgRequestPreVote if S::HAS_LARGE_STATE => {
+                self.is_ahead_of_candidate = !self.raft.raft.raft_log.is_up_to_date(message.index, message.log_term);
+            }
+            MessageType::MsgAppend | MessageType::MsgHeartbeat => self.is_ahead_of_candidate = false,
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! On the leader of a region: which followers get entries and commits at once, and which ones later.
+//!
+//! A *round* brings new entries to a majority. Each further follower would cost two messages and a sync, and so would delay the next round.
+//!
+//! | a follower | gets at once |
+//! |---|---|
+//! | is among the quickest that a majority needs, or has proposed an entry | the entries |
+//! | has readers, or has not told the leader about its readers | the entries, and their commit |
+//! | any, if the round is late, rounds are slow, or the voters or the leader are changing | the entries |
+//!
+//! All else is *deferred*: it joins the next append or answer for that follower, or leaves at the next tick.
+//!
+//! This only delays and joins messages, as a network may. So no time or estimate here can affect what is committed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raft::eraftpb::{Message, MessageType};
+use raft::{ProgressState, Raft, StateRole};
+
+use super::flow_control::{self, MAX_INFLIGHT};
+use super::raft_log::RaftLog;
+use crate::frame::BULK_BYTES;
+use crate::ids::NodeId;
+use crate::time::Time;
+
+/// After a sign of a reader, a follower gets this many entries at once. Time does not count, so a watcher stays known through a pause.
+pub(crate) const READER_ENTRIES: u64 = 32;
+/// The context of an append that only has a new commit index, and needs no response. Version 0.1.2 responds anyway.
+pub(super) const COMMIT_NOTICE: &[u8] = b"c";
+/// Slower rounds go to all followers, and overlap. They wait for links or disks, so saved work would gain little.
+const SLOW_ROUND: Duration = Duration::from_millis(4);
+/// Delays that differ by less than this are noise.
+const JITTER: Duration = Duration::from_millis(1);
+/// A longer delay counts as this one, so that a few quick rounds outweigh one pause.
+const MAX_DELAY: Duration = Duration::from_millis(32);
+/// raft-rs counts deferred messages as sent, so they must not use up its limit.
+const MAX_DEFERRED_ENTRIES: usize = MAX_INFLIGHT / 2;
+/// With the next entries, they should still fit in a small frame.
+const MAX_DEFERRED_BYTES: usize = BULK_BYTES / 2;
+
+#[derive(Default)]
+struct Follower {
+    deferred: Option<Message>,
+    /// The last entry that a round or its proposer needs there.
+    needed_through: u64,
+    /// It counts as having readers up to this entry. `None` until it has told the leader about them.
+    read_through: Option<u64>,
+    sent_commit: u64,
+    /// The entry whose acknowledgement is being timed, and when it left.
+    timed: Option<(u64, Time)>,
+    /// The moving average of these times.
+    delay: Duration,
+}
+
+impl Follower {
+    fn has_readers(&self, last_index: u64) -> bool {
+        self.read_through.is_none_or(|through| last_index <= through)
+    }
+
+    /// It grows while the follower is silent, so a dead one is not chosen again.
+    fn expected_delay(&self, now: Time) -> Duration {
+        self.timed.map_or(self.delay, |(_, since)| self.delay.max(now.since(since)))
+    }
+
+    /// Rounds choose the lowest ones. A follower that gets the entries anyway costs nothing more, so only a much quicker one comes first.
+    fn rank(&self, last_index: u64, now: Time) -> Duration {
+        let delay = self.expected_delay(now);
+        if self.needed_through >= last_index || self.has_readers(last_index) { delay } else { delay * 3 / 2 + JITTER }
+    }
+
+    fn is_due(&self, last_index: u64) -> bool {
+        let Some(append) = &self.deferred else { return false };
+        if append.entries.is_empty() {
+            return self.has_readers(last_index) && append.commit > self.sent_commit;
+        }
+        append.index < self.needed_through
+            || self.has_readers(last_index)
+            || append.entries.len() >= MAX_DEFERRED_ENTRIES
+            || append.entries.iter().map(|entry| entry.data.len()).sum::<usize>() >= MAX_DEFERRED_BYTES
+    }
+
+    fn release(&mut self, raft: &Raft<RaftLog>, now: Time) -> Option<Message> {
+        let mut append = self.deferred.take()?;
+        self.sent_commit = append.commit;
+        if let Some(last) = append.entries.last() {
+            self.timed.get_or_insert((last.index, now));
+        } else if is_replicating(raft, append.to) && matched(raft, append.to) >= append.index {
+            // Any other empty append finds out whether entries or their acknowledgement were lost.
+            append.context = Bytes::from_static(COMMIT_NOTICE);
+        }
+        Some(append)
+    }
+}
+
+/// A round that is expected to end soon.
+#[derive(Clone, Copy)]
+struct Round {
+    last_index: u64,
+    late_at: Time,
+}
+
+/// It lasts for one term of a leader.
+#[derive(Default)]
+pub(super) struct Rounds {
+    term: u64,
+    followers: BTreeMap<u64, Follower>,
+    /// The last entry that has had a round.
+    last_index: u64,
+    open: Option<Round>,
+}
+
+impl Rounds {
+    /// When the open round is late. Until its end or that time, proposals gather for the next one.
+    pub(super) fn late_at(&self) -> Option<Time> {
+        self.open.map(|round| round.late_at)
+    }
+
+    pub(super) fn deferred_entries(&self, node: NodeId) -> u64 {
+        let deferred = self.followers.get(&node.as_u64()).and_then(|follower| follower.deferred.as_ref());
+        deferred.map_or(0, |append| append.entries.len() as u64)
+    }
+
+    /// A node has proposed an entry up to this one. Its caller may read it there next.
+    pub(super) fn on_proposal(&mut self, node: NodeId, last_index: u64) {
+        if let Some(follower) = self.followers.get_mut(&node.as_u64()) {
+            follower.needed_through = last_index;
+        }
+    }
+
+    /// From now on, the leader learns of each reader of this node.
+    pub(super) fn track_readers(&mut self, node: NodeId) {
+        if let Some(follower) = self.followers.get_mut(&node.as_u64()) {
+            follower.read_through.get_or_insert(0);
+        }
+    }
+
+    pub(super) fn on_reader(&mut self, node: NodeId) {
+        if let Some(through) = self.followers.get_mut(&node.as_u64()).and_then(|follower| follower.read_through.as_mut()) {
+            *through = self.last_index + READER_ENTRIES;
+        }
+    }
+
+    /// Takes what is deferred for the selected followers.
+    pub(super) fn release(&mut self, raft: &Raft<RaftLog>, is_selected: impl Fn(NodeId) -> bool, now: Time) -> Vec<Message> {
+        let selected = self.followers.iter_mut().filter(|(id, _)| is_selected(NodeId::from_u64(**id)));
+        selected.filter_map(|(_, follower)| follower.release(raft, now)).collect()
+    }
+
+    /// Notes acknowledgements, and ends the open round if it is committed or late. Returns the messages that cannot wait any longer.
+    pub(super) fn advance(&mut self, raft: &Raft<RaftLog>, now: Time) -> Vec<Message> {
+        if raft.state != StateRole::Leader || raft.term != self.term {
+            let rest = self.release(raft, |_| true, now);
+            *self = Rounds { term: raft.term, ..Rounds::default() };
+            return rest;
+        }
+        for (id, follower) in &mut self.followers {
+            if let Some((_, since)) = follower.timed.take_if(|(index, _)| *index <= matched(raft, *id)) {
+                follower.delay = (follower.delay * 3 + now.since(since).min(MAX_DELAY)) / 4;
+            }
+        }
+        self.open.take_if(|round| round.last_index <= raft.raft_log.committed);
+        let is_late = self.open.take_if(|round| round.late_at <= now).is_some();
+        if is_late || is_changing(raft) { self.release(raft, |_| true, now) } else { Vec::new() }
+    }
+
+    /// Takes the messages of raft-rs, and returns the ones to send now.
+    pub(super) fn dispatch(&mut self, raft: &Raft<RaftLog>, messages: Vec<Message>, now: Time) -> Vec<Message> {
+        if raft.state != StateRole::Leader {
+            return messages;
+        }
+        let mut leaving = Vec::new();
+        let mut others = Vec::new();
+        for mut message in messages {
+            if message.get_msg_type() != MessageType::MsgAppend {
+                others.push(message);
+                continue;
+            }
+            let follower = self.followers.entry(message.to).or_default();
+            if !follower.deferred.as_mut().is_some_and(|deferred| flow_control::join(deferred, &mut message)) {
+                leaving.extend(follower.release(raft, now));
+                follower.deferred = Some(message);
+            }
+        }
+        if raft.raft_log.last_index() > self.last_index {
+            self.begin_round(raft, now);
+        }
+        for (id, follower) in &mut self.followers {
+            if follower.is_due(self.last_index) || is_changing(raft) || !is_replicating(raft, *id) {
+                leaving.extend(follower.release(raft, now));
+            }
+        }
+        self.followers.retain(|id, _| raft.prs().get(*id).is_some());
+        leaving.append(&mut others);
+        leaving
+    }
+
+    fn begin_round(&mut self, raft: &Raft<RaftLog>, now: Time) {
+        let last_index = raft.raft_log.last_index();
+        self.last_index = last_index;
+        let voters = raft.prs().conf().voters();
+        // The leader completes the majority.
+        let needed = voters.ids().iter().count() / 2;
+        let ready = self.followers.iter_mut().filter(|(id, _)| voters.contains(**id) && is_replicating(raft, **id));
+        let mut chosen: Vec<&mut Follower> = ready.map(|(_, follower)| follower).collect();
+        chosen.sort_by_key(|follower| follower.rank(last_index, now));
+        let delay = chosen.iter().take(needed).map(|follower| follower.expected_delay(now)).max();
+        if let Some(delay) = delay
+            && delay < SLOW_ROUND
+        {
+            chosen.truncate(needed);
+            // The leader's own entries do not wait for the end of a round, and must not prolong it.
+            let late_at = self.open.map_or(now + delay * 2 + JITTER, |round| round.late_at);
+            self.open = Some(Round { last_index, late_at });
+        }
+        for follower in chosen {
+            follower.needed_through = last_index;
+        }
+    }
+}
+
+/// Whether a change of the voters or a leadership transfer may be in progress.
+pub(super) fn is_changing(raft: &Raft<RaftLog>) -> bool {
+    raft.has_pending_conf() || raft.lead_transferee.is_some()
+}
+
+/// Whether raft-rs sends new entries to a follower without waiting for a response.
+fn is_replicating(raft: &Raft<RaftLog>, follower: u64) -> bool {
+    raft.prs().get(follower).is_some_and(|progress| progress.state == ProgressState::Replicate && !progress.is_paused())
+}
+
+fn matched(raft: &Raft<RaftLog>, follower: u64) -> u64 {
+    raft.prs().get(follower).map_or(0, |progress| progress.matched)
+}
