@@ -588,6 +588,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 true => group.process(ctx),
                 false => is_applied = group.process_log(ctx),
             }
+            self.outputs.extend(group.take_job().map(ReplicaOutput::Job));
             if D::RUNS_PROGRAM {
                 is_applied &= self.program.end_turn(group, may_use_data, &self.admission.rules, &mut self.outputs, ctx);
             }

@@ -37,8 +37,8 @@ pub trait Workers: Send + Sync {
     /// to set it aside, and for [`Machine::group_data`](crate::machine::Machine::group_data).
     fn take(&self, group: GroupId) -> Box<Task>;
 
-    /// Runs code of a program beside all tasks and other jobs. It may never end, and the machine never waits for it. After it, the driver
-    /// must report [`TasksFinished`](crate::machine::MachineInput::TasksFinished). By default, it runs at once.
+    /// Runs code of a program, or encodes a snapshot, beside all tasks and other jobs. It may never end, and the machine never waits for it.
+    /// After it, the driver must report [`TasksFinished`](crate::machine::MachineInput::TasksFinished). By default, it runs at once.
     fn start_job(&self, _group: GroupId, job: Box<dyn FnOnce() + Send>) {
         job();
     }

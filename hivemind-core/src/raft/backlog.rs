@@ -32,6 +32,8 @@ const MAX_STALLED_BYTES: usize = 256 << 20;
 
 /// A checkpoint lasts for at most this many ticks. After each new one, the state copies every part that it changes.
 const CHECKPOINT_TICKS: u32 = 20;
+/// With fewer entries, freeing a checkpoint takes less time than starting a job for that.
+const MANY_ENTRIES: usize = 128;
 
 type Entry = (u64, EntryContent);
 
@@ -169,12 +171,26 @@ impl<S: StateMachine> RaftGroup<S> {
             self.progress_at = now;
         }
         self.backlog.failed = None;
-        self.backlog.checkpoint.take_if(|checkpoint| {
+        if let Some(checkpoint) = &mut self.backlog.checkpoint {
             checkpoint.ticks += 1;
             // A few entries copy little. And the checkpoint keeps what they have removed.
-            checkpoint.ticks >= CHECKPOINT_TICKS || checkpoint.applied.len() <= checkpoint.ticks as usize
-        });
+            let is_over = checkpoint.ticks >= CHECKPOINT_TICKS || checkpoint.applied.len() <= checkpoint.ticks as usize;
+            if is_over && checkpoint.applied.len() < MANY_ENTRIES {
+                self.backlog.checkpoint = None;
+            } else if is_over {
+                self.retire_checkpoint();
+            }
+        }
         self.drop_checkpoint_if_damaged();
+    }
+
+    /// Ends the checkpoint. It is the last owner of all that the state has changed since, so no command should wait until that is freed.
+    pub(super) fn retire_checkpoint(&mut self) {
+        if let Some(checkpoint) = self.backlog.checkpoint.take()
+            && let Some(files) = &self.files
+        {
+            files.drop_later(Box::new(checkpoint));
+        }
     }
 
     pub(super) fn drop_checkpoint_if_damaged(&mut self) {

@@ -1,9 +1,12 @@
-//! Encodes the snapshots of a program's state in a job, and paces them by their cost.
+//! Encodes the snapshots of a large state in a job, so that no command waits. Those of a program are paced by their cost.
 //!
 //! A program encodes its whole state in one call, which may be slow, panic, or return too much. In each case the group goes on. It keeps
 //! its last snapshot and the log after that, so nothing is lost.
 
+use std::sync::Arc;
 use std::time::Duration;
+
+use hivemind_records::store::File;
 
 use super::job::{Job, JobResult};
 use super::{EncodedSnapshot, SnapshotEncoder as _, StateMachine, raft_log};
@@ -23,9 +26,21 @@ const REVIEW_FACTOR: u32 = 1_000;
 /// A job that takes longer is a problem.
 const MAX_DURATION: Duration = Duration::from_mins(5);
 
+/// What is known about a snapshot before it is encoded.
+pub(super) struct SnapshotPlan {
+    /// The last entry that it covers.
+    pub(super) index: u64,
+    /// The term of that entry, if the job should write the file in advance.
+    pub(super) term: Option<u64>,
+    pub(super) expected_bytes: usize,
+    /// The files that it names. They must stay, even if the state replaces them meanwhile.
+    pub(super) files: Vec<Arc<dyn File>>,
+    /// Whether it must keep no older entry on the disk.
+    pub(super) erases_log: bool,
+}
+
 struct Running {
-    index: u64,
-    erases_log: bool,
+    plan: SnapshotPlan,
     /// Whether its state was replaced, or found to differ.
     is_obsolete: bool,
     result: JobResult<EncodedSnapshot>,
@@ -52,10 +67,10 @@ impl SnapshotJobs {
 
     /// The last entry that the coming snapshot covers.
     pub(super) fn index(&self) -> Option<u64> {
-        self.running.as_ref().map(|running| running.index)
+        self.running.as_ref().map(|running| running.plan.index)
     }
 
-    /// Whether to start a job. An urgent one waits only after a failure.
+    /// Whether to start a job for a program. An urgent one waits only after a failure.
     pub(super) fn is_due(&self, is_urgent: bool, is_log_long: bool, entry_bytes: usize, now: Time) -> bool {
         let pause = now.since(self.ended_at);
         if self.running.is_some() {
@@ -69,15 +84,16 @@ impl SnapshotJobs {
             || (!self.keeps_short_log && pause >= REVIEW_INTERVAL.max(self.cost * REVIEW_FACTOR))
     }
 
-    /// `term` belongs to the entry `index`. It is `None` if the snapshot is only for a follower, and will not be stored.
-    pub(super) fn start<S: StateMachine>(&mut self, state: S, index: u64, term: Option<u64>, erases_log: bool, now: Time) {
+    pub(super) fn start<S: StateMachine>(&mut self, state: S, plan: SnapshotPlan, now: Time) {
         debug_assert!(self.running.is_none(), "each job has a whole copy of the state");
         let configuration = state.configuration();
         let mut encoder = state.encoder();
-        let limit = S::MAX_SNAPSHOT_BYTES;
+        // A region limits its size when it admits commands.
+        let limit = if S::RUNS_PROGRAM { S::MAX_SNAPSHOT_BYTES } else { usize::MAX };
+        let SnapshotPlan { index, term, expected_bytes, .. } = plan;
         let (job, result) = JobResult::start(now, move |write_ahead| {
-            let mut data = Vec::new();
-            let _complete = encoder.encode_next(usize::MAX, &mut data);
+            let mut data = raft_log::snapshot_buffer(expected_bytes);
+            while !encoder.encode_next(usize::MAX, &mut data) {}
             drop(encoder);
             // Neither a follower nor a backup would take it.
             if data.len() > limit {
@@ -91,7 +107,7 @@ impl SnapshotJobs {
             Ok(snapshot)
         });
         self.unstarted = Some(job);
-        self.running = Some(Running { index, erases_log, is_obsolete: false, result });
+        self.running = Some(Running { plan, is_obsolete: false, result });
     }
 
     /// The result of the running job must not be stored.
@@ -99,20 +115,21 @@ impl SnapshotJobs {
         self.failure = None;
         if let Some(running) = &mut self.running {
             running.is_obsolete = true;
+            running.plan.files.clear();
         }
     }
 
-    /// When a job has ended: its snapshot if that is usable, and whether it was to erase the log.
-    pub(super) fn finish(&mut self, now: Time) -> Option<(Option<EncodedSnapshot>, bool)> {
+    /// When a job has ended: its snapshot if that is usable, and its plan.
+    pub(super) fn finish(&mut self, now: Time) -> Option<(Option<EncodedSnapshot>, SnapshotPlan)> {
         let result = self.running.as_mut()?.result.take()?;
         let running = self.running.take()?;
         self.ended_at = now;
         self.cost = now.since(running.result.started_at);
         if running.is_obsolete {
-            return Some((None, running.erases_log));
+            return Some((None, running.plan));
         }
         self.failure = result.as_ref().err().cloned();
-        Some((result.ok(), running.erases_log))
+        Some((result.ok(), running.plan))
     }
 
     /// `title` names the state, and `bytes` is the size of its last snapshot.

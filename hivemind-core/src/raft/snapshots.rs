@@ -2,6 +2,8 @@
 //!
 //! A snapshot is *due*, then *being encoded* from a clone of the state, and then *stored*. Its write comes before the one that compacts the
 //! log. So after a crash, the disk has either the snapshot or the entries that it covers.
+//!
+//! A state that may be large is encoded in a [job](super::snapshot_job). The control plane encodes its state in chunks, one per tick.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +12,7 @@ use hivemind_records::store::{File, Files};
 
 use super::configuration::Configuration;
 use super::job::Job;
-use super::raft_log::snapshot_buffer;
+use super::snapshot_job::SnapshotPlan;
 use super::state_transfer::StateReceiver;
 use super::{RaftGroup, SnapshotEncoder, StateMachine};
 use crate::context::Context;
@@ -35,8 +37,12 @@ const MAX_KEPT_FACTOR: u64 = 8;
 const MAX_ENTRY_BYTES: usize = 8 << 20;
 /// If the state may be large, the log has this many times the entries of the settings.
 const LARGE_STATE_FACTOR: u64 = 64;
-/// A large state is encoded in about this many chunks at most, because a follower may wait for the snapshot.
-const MAX_CHUNKS: usize = 32;
+/// The manifest of a region usually has at most this many bytes. The receipts of many requests make it larger.
+const USUAL_MANIFEST_BYTES: usize = 4 << 20;
+/// For each further byte, the next manifest waits until it frees this many more.
+const GAIN_FACTOR: usize = 4;
+/// The limit of that in bytes, because a restart applies the whole log.
+const MAX_EXTRA_GAIN: usize = 32 << 20;
 /// A large snapshot stays in memory for this time after a follower needed it, so that an interrupted transfer can continue.
 const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
 /// How often a group compares the files of its state with those of its snapshot.
@@ -98,8 +104,6 @@ pub(crate) struct SnapshotBuilder<S: StateMachine> {
     configuration: Configuration,
     bytes: Vec<u8>,
     hasher: Hasher,
-    /// The files that it names.
-    files: Vec<Arc<dyn File>>,
     /// See [`Renewal::erases_log`].
     erases_log: bool,
 }
@@ -123,7 +127,6 @@ impl<S: StateMachine> SnapshotBuilder<S> {
             configuration,
             bytes: Vec::new(),
             hasher: Hasher::default(),
-            files: Vec::new(),
             erases_log: false,
         }
     }
@@ -155,8 +158,7 @@ pub(crate) fn encode_snapshot<S: StateMachine>(state: S, index: u64) -> EncodedS
 }
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// Starts a snapshot if the log is long enough, or if a follower needs a newer one. Encodes a large state in
-    /// chunks, one per tick.
+    /// Starts a snapshot if the log is long enough, or if a follower needs a newer one.
     pub(super) fn start_snapshot_if_due(&mut self, ctx: &Context<'_>) {
         // A restart must not begin with a state that differs from those of the others.
         if self.has_diverged() {
@@ -177,13 +179,13 @@ impl<S: StateMachine> RaftGroup<S> {
         // A snapshot of a large state must be worth its time.
         let is_worthwhile = !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
         // A state with files waits a little for the moment at which its snapshot is small.
-        let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES * 2 };
+        let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES * 2 + self.extra_gain() };
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
         let is_log_long = is_due && is_worthwhile;
         let is_urgent = is_needed || self.renewal.is_due;
         let is_due = match S::RUNS_PROGRAM {
             true => self.snapshot_jobs.is_due(is_urgent, is_log_long, entry_bytes, ctx.now.time),
-            false => is_urgent || is_log_long,
+            false => (is_urgent || is_log_long) && self.snapshot_jobs.index().is_none(),
         };
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
         let is_postponed = ctx.now.time < self.renewal.postponed_until && !self.is_leader();
@@ -198,29 +200,47 @@ impl<S: StateMachine> RaftGroup<S> {
         if erases_log {
             self.renewal.erased = (ctx.now.time, state.position());
         }
-        if S::RUNS_PROGRAM {
-            let term = self.raft.term_of_next_snapshot();
-            return self.snapshot_jobs.start(state.clone(), self.raft.applied_index(), term, erases_log, ctx.now.time);
+        let index = self.raft.applied_index();
+        if !S::HAS_LARGE_STATE {
+            self.snapshot_builder = Some(SnapshotBuilder { erases_log, ..SnapshotBuilder::new(state.clone(), index) });
+            return self.continue_snapshot(ctx);
         }
-        let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
-        let files = self.handles_of(state);
-        self.backlog.checkpoint = None;
-        self.snapshot_builder =
-            Some(SnapshotBuilder { bytes, files, erases_log, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
-        self.continue_snapshot(ctx);
+        let expected_bytes = self.raft.state_bytes();
+        // The file of a postponed snapshot would only take room.
+        let term = if self.must_postpone(expected_bytes as u64, ctx.now.time) { None } else { self.raft.term_of_next_snapshot() };
+        let plan = SnapshotPlan { index, term, expected_bytes, files: self.handles_of(state), erases_log };
+        self.snapshot_jobs.start(state.clone(), plan, ctx.now.time);
+        // The state must not go back behind the snapshot.
+        self.retire_checkpoint();
+    }
+
+    /// How many more bytes than usual the next manifest must free, because the last one was large. 0 on a short disk.
+    fn extra_gain(&self) -> usize {
+        let excess = (self.raft.state_bytes() - self.raft.entry_bytes()).saturating_sub(USUAL_MANIFEST_BYTES);
+        let gain = excess.saturating_mul(GAIN_FACTOR).min(MAX_EXTRA_GAIN);
+        // Both the log and the unused files can grow by that much.
+        if gain > 0 && self.files.as_ref().is_some_and(|files| files.room() > 2 * gain as i64) { gain } else { 0 }
     }
 
     /// Stores the snapshot of a job that has ended. Returns whether one has.
     fn finish_snapshot_job(&mut self, ctx: &Context<'_>) -> bool {
-        let Some((snapshot, erases_log)) = self.snapshot_jobs.finish(ctx.now.time) else { return false };
-        match snapshot {
-            // A snapshot of the leader may be on its way to the disk.
-            Some(snapshot) if snapshot.index >= self.raft.snapshot_index() && self.raft.is_installed() => {
-                self.store_snapshot(snapshot, erases_log, ctx);
+        let Some((snapshot, plan)) = self.snapshot_jobs.finish(ctx.now.time) else { return false };
+        // Only the code of a program may fail. Any other panic stops the replica, as it does outside a job.
+        assert!(S::RUNS_PROGRAM || self.snapshot_failure().is_none(), "no snapshot: {}", self.snapshot_failure().unwrap_or_default());
+        // A snapshot of the leader may be on its way to the disk.
+        match snapshot.filter(|snapshot| snapshot.index >= self.raft.snapshot_index() && self.raft.is_installed()) {
+            Some(snapshot) if self.must_postpone(snapshot.data.len() as u64, ctx.now.time) => {
+                self.renewal.postponed_until = ctx.now.time + POSTPONEMENT;
+                self.renewal.is_due = true;
+                self.renewal.erases_log |= plan.erases_log;
             }
-            _ => {
-                self.renewal.is_due |= erases_log;
-                self.renewal.erases_log |= erases_log;
+            Some(snapshot) => {
+                self.raft.set_snapshot_files(plan.files);
+                self.store_snapshot(snapshot, plan.erases_log, ctx);
+            }
+            None => {
+                self.renewal.is_due |= plan.erases_log;
+                self.renewal.erases_log |= plan.erases_log;
             }
         }
         true
@@ -280,17 +300,10 @@ impl<S: StateMachine> RaftGroup<S> {
         let Some(mut builder) = self.snapshot_builder.take().filter(|builder| builder.index >= self.raft.snapshot_index()) else { return };
         // A snapshot must grow faster than the log.
         let budget = CHUNK_BYTES.max(self.raft.entry_bytes() / 16);
-        if !builder.encode_next(if S::HAS_LARGE_STATE { budget.max(self.raft.state_bytes() / MAX_CHUNKS) } else { budget }) {
+        if !builder.encode_next(budget) {
             self.snapshot_builder = Some(builder);
             return;
         }
-        if self.must_postpone(builder.bytes.len() as u64, ctx.now.time) {
-            self.renewal.postponed_until = ctx.now.time + POSTPONEMENT;
-            self.renewal.is_due = true;
-            self.renewal.erases_log |= builder.erases_log;
-            return;
-        }
-        self.raft.set_snapshot_files(std::mem::take(&mut builder.files));
         let erases_log = builder.erases_log;
         self.store_snapshot(builder.finish(), erases_log, ctx);
     }
@@ -301,7 +314,7 @@ impl<S: StateMachine> RaftGroup<S> {
         let Some(files) = &self.files else { return false };
         let lacks_room = bytes > files.room_with_reserve().max(files.sizes().memory_bytes / SMALL_FRACTION);
         let may_get_state = now.since(self.renewal.started_at) < POSTPONEMENT || self.transfer_progress().is_some();
-        lacks_room && may_get_state && !self.is_leader()
+        !S::RUNS_PROGRAM && lacks_room && may_get_state && !self.is_leader()
     }
 
     fn store_snapshot(&mut self, snapshot: EncodedSnapshot, erases_log: bool, ctx: &Context<'_>) {
@@ -321,8 +334,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.snapshot_needed_at.is_none_or(|needed| now.since(needed) > SNAPSHOT_RETENTION) {
             self.raft.release_large_snapshot();
         }
-        let encoded = self.snapshot_builder.as_ref().map(|builder| builder.index).or(self.snapshot_jobs.index());
-        let needed_after = encoded.or(self.backlog.checkpoint_index());
+        let needed_after = self.snapshot_jobs.index().or(self.backlog.checkpoint_index());
         self.raft.release_entries(needed_after.unwrap_or(self.raft.applied_index()));
     }
 
@@ -393,23 +405,30 @@ impl<S: StateMachine> RaftGroup<S> {
     /// one with files.
     fn tend_files(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        let Some((state, files)) = self.state.as_mut().zip(self.files.as_ref()) else { return };
-        let position = state.position();
-        let Some(data) = state.file_backed_mut() else { return };
-        if data.tend(now) {
+        let Some(data) = self.state.as_mut().and_then(S::file_backed_mut) else { return };
+        let has_flushed = data.tend(now);
+        if has_flushed {
             // It would keep the written records in memory.
-            self.backlog.checkpoint = None;
-            self.renewal.is_due |= self.raft.entry_bytes() >= MAX_ENTRY_BYTES;
+            self.retire_checkpoint();
         }
+        // The reasons below concern the snapshot that a job is about to replace.
+        if self.snapshot_jobs.index().is_some() {
+            return;
+        }
+        let extra_gain = self.extra_gain();
+        self.renewal.is_due |= has_flushed && self.raft.entry_bytes() >= MAX_ENTRY_BYTES + extra_gain;
         if now.since(self.renewal.reviewed_at) < FILE_REVIEW_INTERVAL {
             return;
         }
+        let Some((state, files)) = self.state.as_mut().zip(self.files.as_ref()) else { return };
+        let position = state.position();
+        let Some(data) = state.file_backed_mut() else { return };
         self.renewal.reviewed_at = now;
         let used = data.file_ids();
         let named = self.raft.snapshot_files();
         let unused: u64 = named.iter().map(|file| file.id()).filter(|id| used.binary_search(id).is_err()).map(|id| id.bytes).sum();
         let is_first = named.is_empty() && used.iter().any(|id| files.get(id).is_some());
-        self.renewal.is_due |= is_first || unused >= files.sizes().memory_bytes;
+        self.renewal.is_due |= is_first || unused >= files.sizes().memory_bytes + extra_gain as u64;
         let (erased_at, erased_position) = self.renewal.erased;
         let is_erasure_due = (now.since(erased_at) >= ERASURE_INTERVAL && position != erased_position) || (unused > 0 && files.room() < 0);
         if data.region_mut().is_some_and(|region| region.take_outdated()) || is_erasure_due {

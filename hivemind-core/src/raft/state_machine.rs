@@ -21,7 +21,7 @@ use crate::wire::command::Proposal;
 ///
 /// Every voter and learner applies the same entries, and must then have the same state. So no method may use a clock,
 /// randomness or settings.
-pub(crate) trait StateMachine: Clone {
+pub(crate) trait StateMachine: Clone + Send + 'static {
     /// What nodes propose.
     type Command: Clone + Serialize + DeserializeOwned;
     /// The result of a proposal for the node that made it.

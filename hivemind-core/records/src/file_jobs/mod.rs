@@ -164,11 +164,14 @@ impl FileJobs {
     fn finish_flush(&mut self, streams: &mut StreamMap, now: Time) -> bool {
         let Some((names, outcome)) = self.flush.take_if(|(_, outcome)| outcome.get().is_some()) else { return false };
         let result = outcome.wait().as_ref();
+        // This clone becomes the last owner of the written entries.
+        let former = streams.clone();
         for (place, name) in names.iter().enumerate() {
             if let Some(map) = streams.map_mut(name) {
                 map.finish_flush(result.ok().map(|parts| &parts[place]));
             }
         }
+        self.files.drop_later(Box::new(former));
         self.flush_failure = Failure(result.err().map(|error| (error.clone(), now)));
         result.is_ok()
     }

@@ -130,6 +130,9 @@ pub trait Files: Debug + Send + Sync {
     /// Runs a job beside the state machine. If the node stops before, it may never run.
     fn spawn(&self, job: Job);
 
+    /// Drops a value that may take milliseconds to free, beside the state machine. By default, it is dropped at once.
+    fn drop_later(&self, _value: Box<dyn Send>) {}
+
     /// By how many bytes the regions may grow until their large streams must stop. Negative if they are beyond that, and `i64::MIN`
     /// without a disk. Does not wait for the disk.
     fn room(&self) -> i64;

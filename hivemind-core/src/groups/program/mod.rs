@@ -104,7 +104,6 @@ impl ProgramRunner {
         ctx: &Context<'_>,
     ) -> bool {
         group.allow_commands(0);
-        outputs.extend(group.take_job().map(ReplicaOutput::Job));
         if group.stays_behind() {
             self.pass_queries_on(outputs);
         } else if let Some(state) = group.state() {

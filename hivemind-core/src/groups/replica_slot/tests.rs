@@ -23,10 +23,10 @@ pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOut
         let (replica, test) = &mut voters[turn % voters.len()];
         replica.process(true, &mut test.ctx());
         for output in replica.take_outputs() {
-            if let ReplicaOutput::Persist { number, .. } = output {
-                replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx());
-            } else {
-                others.push(output);
+            match output {
+                ReplicaOutput::Persist { number, .. } => replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx()),
+                ReplicaOutput::Job(job) if !D::RUNS_PROGRAM => job(&|_| ()),
+                output => others.push(output),
             }
         }
         let from = test.node;
