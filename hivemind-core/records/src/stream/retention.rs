@@ -27,9 +27,13 @@ const VERSIONS_OF_FULL_STEP: u32 = 10;
 const ENDED_PER_STEP: usize = 2_048;
 /// Up to this number of records, each write keeps a stream exactly within its limits.
 const SMALL: u64 = 1_024;
-/// A larger history is swept when it exceeds its limits by this fraction, or after [`SWEEP_INTERVAL_MS`].
+/// A larger history is swept at the latest when it exceeds its limits by this fraction, or after [`SWEEP_INTERVAL_MS`].
 const SLACK: u64 = 12;
 const SWEEP_INTERVAL_MS: u64 = 1_000;
+/// All voters apply a step at the same time, and all requests wait for it. So the leader already proposes one for this many records.
+const SHORT_STEP: u64 = 64;
+/// Short steps read the same blocks again and again. Above this many records per millisecond, they would take too much from the writes.
+const MAX_RATE_OF_SHORT_STEPS: u64 = 10;
 /// If a history exceeds its limits by this fraction, the steps of the leader do not keep up. Then writes help.
 const MAX_SLACK: u64 = 2;
 
@@ -42,6 +46,13 @@ impl StreamConfig {
 
     fn is_exceeded(&self, amount: Amount) -> bool {
         self.is_exceeded_by(amount, u64::MAX)
+    }
+
+    /// About how many records of an amount are beyond the limits.
+    fn excess_of(&self, amount: Amount) -> u64 {
+        let beyond = |value: u64, limit: Option<u64>| limit.map_or(0, |limit| value.saturating_sub(limit));
+        let average_bytes = (amount.bytes / amount.records.max(1)).max(1);
+        beyond(amount.records, self.max_records).max(beyond(amount.bytes, self.max_bytes) / average_bytes)
     }
 }
 
@@ -121,7 +132,9 @@ impl Stream {
     pub(crate) fn wants_sweep(&self, now: Timestamp) -> bool {
         let amount = self.limited();
         let can_wait = self.is_paced && self.config.is_table && amount.records > SMALL && !self.config.is_exceeded_by(amount, SLACK);
-        let is_waiting = can_wait && now.0 < self.swept_at.0.saturating_add(SWEEP_INTERVAL_MS);
+        let waited_ms = now.0.saturating_sub(self.swept_at.0);
+        let has_short_step = (SHORT_STEP..=waited_ms.saturating_mul(MAX_RATE_OF_SHORT_STEPS)).contains(&self.config.excess_of(amount));
+        let is_waiting = can_wait && waited_ms < SWEEP_INTERVAL_MS && !has_short_step;
         !is_waiting && self.exceeds_limits(now) == Ok(true)
     }
 

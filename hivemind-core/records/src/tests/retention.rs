@@ -121,3 +121,18 @@ fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
     (0..10).for_each(|_| test.put_batch());
     assert!(test.records_in_table() <= 3_500, "writes help if the leader's steps do not keep up");
 }
+
+#[test]
+fn a_history_is_swept_in_short_steps_unless_the_writes_are_very_fast() {
+    let mut test = TestRegion::upgraded();
+    test.limit_history(Some(2_000));
+    (0..6).for_each(|_| test.put_batch());
+    test.wait(1_000);
+    assert_eq!(test.records_in_table(), 2_500);
+
+    test.write("kv", (0..100).map(|key| record(&format!("k{key}"), "y")).collect());
+    test.wait(5);
+    assert_eq!(test.records_in_table(), 2_600);
+    test.wait(45);
+    assert_eq!(test.records_in_table(), 2_500);
+}
