@@ -121,14 +121,7 @@ pub(crate) struct EncodedSnapshot {
 impl<S: StateMachine> SnapshotBuilder<S> {
     pub(crate) fn new(state: S, index: u64) -> Self {
         let configuration = state.configuration();
-        SnapshotBuilder {
-            encoder: state.encoder(),
-            index,
-            configuration,
-            bytes: Vec::new(),
-            hasher: Hasher::default(),
-            erases_log: false,
-        }
+        SnapshotBuilder { encoder: state.encoder(), index, configuration, bytes: Vec::new(), hasher: Hasher::default(), erases_log: false }
     }
 
     /// Encodes about `budget` bytes. Returns whether the snapshot is complete.

@@ -14,10 +14,7 @@ use hivemind_core::storage::RaftSnapshot;
 
 use super::parity::Parity;
 use super::snapshot_files::{self, LogOwner, SnapshotFiles, SnapshotId};
-
-/// The file is synced after this many bytes, because a sync of a log may wait for all unwritten data of the disk. A smaller snapshot is
-/// not written early.
-pub(super) const PIECE_BYTES: usize = 4 << 20;
+use super::sync_pacer::{MIN_PIECE_BYTES, SyncPacer};
 
 /// Makes each name unique. The job of a node that has stopped may still write.
 static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
@@ -41,10 +38,13 @@ impl EarlySnapshot {
         let parity = Parity::of(&beginning, &snapshot.bytes);
         let early = EarlySnapshot { owner, bytes: snapshot.bytes.clone(), parity, temporary, target };
         file.write_all(&beginning)?;
-        for piece in snapshot.bytes.chunks(PIECE_BYTES) {
+        let mut pacer = SyncPacer::default();
+        for piece in snapshot.bytes.chunks(MIN_PIECE_BYTES) {
+            pacer.pace(&file)?;
             file.write_all(piece)?;
-            file.sync_data()?;
+            pacer.note_write(piece.len());
         }
+        file.sync_data()?;
         Ok(early)
     }
 

@@ -11,6 +11,7 @@
 //! It notes each file and each record in the [receipt](super::log_receipt).
 
 use std::io::{self, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -32,6 +33,7 @@ const MIN_ZEROS: usize = 128 << 10;
 const MAX_ZEROS: usize = 1 << 20;
 /// For larger records, writing each byte twice costs more than it saves.
 const MAX_SMALL_RECORD: usize = 96 << 10;
+const PAGE_BYTES: usize = 4 << 10;
 
 /// The first failure of a file system, if any. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -216,6 +218,20 @@ pub(super) struct FailStopWriter<F: FileSystem> {
     allocated: usize,
 }
 
+/// Fills a range that begins at the position of the file, for records of about this size.
+///
+/// Linux may cache the bytes of one write as one unit (a large folio), and each later sync then handles that whole unit. So the pieces
+/// are about as small as the records.
+fn write_zeros(file: &mut impl Write, mut range: Range<usize>, record_bytes: usize) -> io::Result<()> {
+    let piece = vec![0; record_bytes.next_power_of_two().max(PAGE_BYTES)];
+    while !range.is_empty() {
+        let length = range.len().min(piece.len() - range.start % piece.len());
+        file.write_all(&piece[..length])?;
+        range.start += length;
+    }
+    Ok(())
+}
+
 impl<F: FileSystem> Write for FailStopWriter<F> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let FailStopWriter { inner, handle, position, written, allocated } = self;
@@ -223,7 +239,7 @@ impl<F: FileSystem> Write for FailStopWriter<F> {
         // The zeros come first, so that a write that fails leaves no complete record.
         if !is_header && bytes.len() <= MAX_SMALL_RECORD && (*written..*allocated).contains(&end) {
             *written = (end + (bytes.len() * RECORDS_AHEAD).clamp(MIN_ZEROS, MAX_ZEROS)).min(*allocated);
-            handle.unless_failed(|| inner.write_all(&vec![0; *written - *position]))?;
+            handle.unless_failed(|| write_zeros(inner, *position..*written, bytes.len()))?;
             handle.unless_failed(|| inner.seek(SeekFrom::Start(*position as u64)).map(drop))?;
         }
         // Write everything at once, so that a record is synced as a whole.

@@ -9,13 +9,14 @@ use hivemind_core::storage::{RaftSnapshot, RecoveredRaftLog, Write};
 
 use super::data_folder::{DataFolder, has_room};
 use super::disk_budget::DiskBudget;
-use super::early_snapshot::{EarlySnapshot, PIECE_BYTES};
+use super::early_snapshot::EarlySnapshot;
 use super::error::{OpenError, WriteError};
 use super::log_budget::LogBudget;
 use super::raft_folders::RaftFolders;
 use super::raft_store::RaftStore;
 use super::record_files::lock;
 use super::snapshot_files::{LogOwner, SnapshotFiles};
+use super::sync_pacer::MIN_PIECE_BYTES;
 
 /// The result of a successful [`Storage::write`](super::Storage::write).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -114,7 +115,7 @@ impl SnapshotWriter {
     }
 
     fn place_for(&self, group: GroupId, bytes: usize) -> Option<(SnapshotFiles, LogOwner)> {
-        if bytes < PIECE_BYTES {
+        if bytes < MIN_PIECE_BYTES {
             return None;
         }
         let logs = self.0.upgrade()?;

@@ -41,6 +41,7 @@ mod snapshot_files;
 mod start_reserve;
 mod stopped_folder;
 mod stored_entry;
+mod sync_pacer;
 #[cfg(test)]
 mod tests;
 

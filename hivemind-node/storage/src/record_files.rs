@@ -19,13 +19,12 @@ use super::block_cache::BlockCache;
 use super::data_folder;
 use super::disk_budget::{DiskBudget, DiskUse};
 use super::error::OpenError;
+use super::sync_pacer::SyncPacer;
 
 pub(super) const FOLDER: &str = "records";
 const JOB_THREAD: &str = "records";
 /// The maximum number of files that a process keeps open. Others are opened for each read.
 const MAX_OPEN_FILES: usize = 256;
-/// A job syncs after this many bytes. The sync of a Raft log may have to wait for them.
-const MAX_UNSYNCED_BYTES: u64 = 4 << 20;
 
 static OPEN_FILES: AtomicUsize = AtomicUsize::new(0);
 static NEXT_TEMPORARY: AtomicU64 = AtomicU64::new(0);
@@ -184,7 +183,7 @@ impl Files for RecordFiles {
             fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)
         };
         let file = open_patiently(create).map_err(|error| failed(&self.0.path, &error))?;
-        Ok(Box::new(TemporaryFile { folder: Arc::clone(&self.0), path: Some(path), file, unsynced: 0 }))
+        Ok(Box::new(TemporaryFile { folder: Arc::clone(&self.0), path: Some(path), file, pacer: SyncPacer::default() }))
     }
 
     fn remove_unused(&self) {
@@ -198,6 +197,10 @@ impl Files for RecordFiles {
 
     fn spawn(&self, job: Job) {
         run_in_background(job);
+    }
+
+    fn drop_later(&self, value: Box<dyn Send>) {
+        run_in_background(Box::new(move || drop(value)));
     }
 
     fn room(&self) -> i64 {
@@ -306,23 +309,19 @@ struct TemporaryFile {
     /// `None` once the file has its name.
     path: Option<PathBuf>,
     file: fs::File,
-    unsynced: u64,
+    pacer: SyncPacer,
 }
 
 impl NewFile for TemporaryFile {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
         self.folder.budget.check(DiskUse::RecordFiles, bytes.len() as u64).map_err(|error| failed(&self.folder.path, &error))?;
         self.folder.room.fetch_sub(bytes.len() as i64, Ordering::Relaxed);
-        self.unsynced += bytes.len() as u64;
+        self.pacer.note_write(bytes.len());
         self.folder.check_open().and_then(|()| self.file.write_all(bytes)).map_err(|error| failed(&self.folder.path, &error))
     }
 
     fn pace(&mut self) -> Result<(), FileError> {
-        if self.unsynced < MAX_UNSYNCED_BYTES {
-            return Ok(());
-        }
-        self.unsynced = 0;
-        self.file.sync_data().map_err(|error| failed(&self.folder.path, &error))
+        self.pacer.pace(&self.file).map_err(|error| failed(&self.folder.path, &error))
     }
 
     fn finish(mut self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {

@@ -19,10 +19,13 @@ use super::checksummed_file::{self, FileFormatError, FileKind};
 use super::data_folder;
 use super::error::{LogError, OpenError, WriteError};
 use super::parity::Parity;
+use super::record_files::run_in_background;
 
 const SUFFIX: &str = ".snapshot";
 /// Version 0.1.2 deletes files that end like this when it starts. It would keep any other name, and with it values that it has purged.
 const PARITY_EXTENSION: &str = "parity.tmp";
+/// With less room on the disk, in bytes, the next write may need the blocks of a removed snapshot at once.
+const AMPLE_ROOM: u64 = 1 << 30;
 
 /// The member that a log belongs to. Stored in the log to detect a log of another member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,8 +138,14 @@ impl SnapshotFiles {
         if removed.is_empty() {
             return Ok(());
         }
+        // The last close frees the blocks, which takes the most time. The log must not wait for that.
+        let open: Vec<fs::File> = older.iter().filter_map(|file| fs::File::open(&file.path).ok()).collect();
         removed.iter().try_for_each(fs::remove_file).map_err(failed)?;
-        atomic_file::sync_folder(&self.dir).map_err(failed)
+        atomic_file::sync_folder(&self.dir).map_err(failed)?;
+        if data_folder::has_room(&self.dir, AMPLE_ROOM).unwrap_or(false) {
+            run_in_background(Box::new(move || drop(open)));
+        }
+        Ok(())
     }
 }
 
