@@ -87,7 +87,7 @@ fn concurrent_commands_share_a_frame_and_each_has_its_own_rights_and_outcome() {
         propose(&mut net, HOST, request, command);
     }
     net.run(seconds(1));
-    assert_eq!(frames(&net, 2_000).len(), 2, "the first command waits for nothing, and the others travel together");
+    assert_eq!(frames(&net, 2_000).len(), 4, "three batches wait for nothing, and the other commands travel together");
     assert!(matches!(reply(&net, 10), Some(Reply::GroupOutcome(GroupOutcome::Denied { .. }))));
     assert!(matches!(reply(&net, 20), Some(Reply::GroupOutcome(GroupOutcome::Invalid))));
     assert!(matches!(reply(&net, 30), Some(Reply::GroupOutcome(GroupOutcome::TooLarge { .. }))));

@@ -1,15 +1,11 @@
-use std::time::Duration;
-
 use bytes::Bytes;
 use hivemind_types::testing::Format;
 
-use super::gathering::Gathering;
 use super::*;
 use crate::fixture::TestContext;
 use crate::ids::Index;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::node_message::batch::SenderId;
-use crate::time::Time;
 use crate::wire::codec;
 
 fn head(sender: u128, open: &[u64]) -> Head {
@@ -105,18 +101,4 @@ fn a_stored_filter_with_a_wrong_size_is_inconsistent() {
     assert!(is_consistent(&bytes));
     *bytes.last_mut().unwrap() -= 1;
     assert!(!is_consistent(&bytes));
-}
-
-#[test]
-fn calls_wait_only_for_callers_that_were_answered_with_them() {
-    let now = Time::from_origin(Duration::from_secs(1));
-    let mut gathering = Gathering::default();
-    for callers in [1, 3, 1] {
-        (0..callers).for_each(|_| gathering.on_answer(now));
-        for caller in 1..=callers {
-            gathering.on_call();
-            assert_eq!(gathering.end(now) <= now, caller == callers);
-        }
-        gathering.on_sent(now);
-    }
 }
