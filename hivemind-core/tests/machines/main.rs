@@ -62,5 +62,6 @@ mod vote_spread;
 mod voter_outages;
 mod voter_survey;
 mod wake_ups;
+mod waiting_workers;
 mod write_costs;
 mod write_rounds;

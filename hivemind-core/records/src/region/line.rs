@@ -41,7 +41,7 @@ struct Call {
 }
 
 /// `Q` is an open query.
-pub(super) struct Line<Q> {
+pub(crate) struct Line<Q> {
     places: BTreeMap<u128, Place<Q>>,
     by_end: BTreeSet<(Time, u128)>,
     callable: BTreeSet<(Ticket, u128)>,
@@ -51,16 +51,16 @@ pub(super) struct Line<Q> {
 }
 
 impl<Q> Line<Q> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Line { places: BTreeMap::new(), by_end: BTreeSet::new(), callable: BTreeSet::new(), calls: BTreeMap::new(), answers: Vec::new() }
     }
 
-    pub(super) fn waiters(&self) -> usize {
+    pub(crate) fn waiters(&self) -> usize {
         self.places.len()
     }
 
     /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its earlier ticket.
-    pub(super) fn join(&mut self, waiter: u128, ticket: Ticket, query: Q, deadline: Time, now: Time) {
+    pub(crate) fn join(&mut self, waiter: u128, ticket: Ticket, query: Q, deadline: Time, now: Time) {
         let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), ends_at: now });
         self.by_end.remove(&(place.ends_at, waiter));
         place.ends_at = match place.queries.len() {
@@ -81,7 +81,7 @@ impl<Q> Line<Q> {
     }
 
     /// The waiter gets no turn unless it asks again.
-    pub(super) fn leave(&mut self, waiter: u128, now: Time) {
+    pub(crate) fn leave(&mut self, waiter: u128, now: Time) {
         let Some(place) = self.places.get(&waiter) else { return };
         self.callable.remove(&(place.ticket, waiter));
         for call in self.calls.values_mut() {
@@ -100,12 +100,12 @@ impl<Q> Line<Q> {
     }
 
     /// The number of openings that [`Line::advance`] can use.
-    pub(super) fn demand(&self) -> usize {
+    pub(crate) fn demand(&self) -> usize {
         self.callable.len() + self.calls.len()
     }
 
     /// Calls waiters for the openings that exist now, and ends the waits whose time is over. Returns all new answers.
-    pub(super) fn advance(&mut self, openings: &[Revision], now: Time) -> Vec<(Q, Turn)> {
+    pub(crate) fn advance(&mut self, openings: &[Revision], now: Time) -> Vec<(Q, Turn)> {
         let mut earlier = std::mem::take(&mut self.calls);
         for opening in openings {
             let mut call = earlier.remove(opening).unwrap_or_default();
@@ -154,13 +154,13 @@ impl<Q> Line<Q> {
     }
 
     /// When the line must advance even without a change. `None`: it is empty.
-    pub(super) fn due_at(&self) -> Option<Time> {
+    pub(crate) fn due_at(&self) -> Option<Time> {
         let &(first_end, _) = self.by_end.first()?;
         Some(self.calls.values().map(|call| call.ends_at).fold(first_end, Time::min))
     }
 
     /// Ends the line. Returns the queries that still need an answer.
-    pub(super) fn into_queries(self) -> impl Iterator<Item = Q> {
+    pub(crate) fn into_queries(self) -> impl Iterator<Item = Q> {
         let answered = self.answers.into_iter().map(|(query, _)| query);
         answered.chain(self.places.into_values().flat_map(|place| place.queries))
     }

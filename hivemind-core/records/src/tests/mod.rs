@@ -9,6 +9,7 @@ mod effects;
 mod fences;
 mod files;
 mod history;
+mod lines;
 mod long_keys;
 mod misplaced_blocks;
 mod properties;
