@@ -61,7 +61,7 @@ mod unknown_data;
 mod vote_spread;
 mod voter_outages;
 mod voter_survey;
-mod wake_ups;
 mod waiting_workers;
+mod wake_ups;
 mod write_costs;
 mod write_rounds;

@@ -6,9 +6,7 @@ use std::time::Duration;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{
-    ConsumerConfig, GLOBAL, NewRecord, Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
-};
+use hivemind_core::regions::{ConsumerConfig, GLOBAL, NewRecord, Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter};
 use hivemind_records::internal::{self, CALL_TIME, Operation, Query, Refusal, Ticket, Turn, Wanted, wire};
 
 use crate::network::{Network, NodeKind, seconds};
