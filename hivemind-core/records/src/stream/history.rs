@@ -173,10 +173,10 @@ impl History {
             let kept = versions_of(&subject)?;
             // Later versions only matter if they count for the kept ones.
             let end = if kept == 0 { replaced.revision.next() } else { Revision::MAX };
-            sweep.all_but_last(&(subject.clone(), Revision(0)), &(subject, end), kept.into(), |(_, revision), by, location| {
+            let through = (subject.clone(), replaced.revision);
+            sweep.all_but_last(&(subject.clone(), Revision(0)), &(subject, end), kept.into(), &through, |(_, revision), by, location| {
                 unwanted.push(Replaced { by, revision });
                 locations.push(location);
-                revision < replaced.revision
             })?;
         }
         self.by_subject.remove_at(locations);

@@ -284,12 +284,13 @@ proptest! {
             let end = (probe.0.clone(), Revision::MAX);
             let mut sweep = map.sweep();
             let mut listed = Vec::new();
-            let take = |key, value, _| {
-                listed.push((key, value));
-                true
-            };
-            sweep.all_but_last(&key(0), &end, 2, take).unwrap();
+            sweep.all_but_last(&key(0), &end, 2, &end, |key, value, _| listed.push((key, value))).unwrap();
             assert!(listed.iter().rev().map(|(key, value)| (key, value)).eq(model.range(..&end).rev().skip(2)));
+            if let Some((middle, _)) = listed.get(listed.len() / 2) {
+                let mut first_half = Vec::new();
+                sweep.all_but_last(&key(0), &end, 2, middle, |key, value, _| first_half.push((key, value))).unwrap();
+                assert_eq!(first_half, listed[..=listed.len() / 2]);
+            }
             assert_eq!(sweep.count(&key(0), &end).unwrap(), model.range(..&end).count() as u64);
             for bound in [Included(probe.clone()), Excluded(probe)] {
                 let owned = |(key, value): (&(Subject, Revision), &Revision)| (key.clone(), *value);

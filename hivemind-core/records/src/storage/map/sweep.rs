@@ -93,21 +93,30 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         Ok(count)
     }
 
-    /// Passes the entries from `start` to before `end` to a function, in their order, except for the last `kept` ones. It stops when the
-    /// function returns false. It decodes no other entries.
+    /// Passes the entries from `start` to before `end` to a function, in their order, except for the last `kept` ones. It stops after
+    /// the first key that is at least `through`. It decodes no other entries.
     pub(crate) fn all_but_last(
         &mut self,
         start: &K,
         end: &K,
         kept: u64,
-        mut take: impl FnMut(K, V, Location<K>) -> bool,
+        through: &K,
+        mut take: impl FnMut(K, V, Location<K>),
     ) -> Result<(), FileError> {
         let [start_bytes, end_bytes] = &mut self.buffers;
         let start_bytes = encode_in(start_bytes, start);
         let end_bytes = encode_in(end_bytes, end);
         self.in_memory.clear();
         for map in self.map.maps_in_memory() {
-            self.in_memory.extend(map.range::<_, K>((Included(start), Unbounded)).take_while(|(key, _)| *key < end));
+            let mut later = 0;
+            for (key, value) in map.range::<_, K>((Included(start), Unbounded)).take_while(|(key, _)| *key < end) {
+                self.in_memory.push((key, value));
+                later += u64::from(key >= through);
+                // Enough are kept, so further entries change nothing.
+                if later > kept {
+                    break;
+                }
+            }
         }
         self.in_memory.sort_unstable_by(|one, other| other.0.cmp(one.0));
         let mut count = self.in_memory.len() as u64;
@@ -127,9 +136,13 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
             let in_file = lowest.as_deref().map(key_at::<K>).transpose()?;
             let in_memory = self.in_memory.pop_if(|(key, _)| in_file.as_ref().is_none_or(|other| *key < other));
             let goes_on = match (in_memory, in_file.zip(lowest)) {
-                (Some((key, value)), _) => take(key.clone(), value.clone(), Location::Memory(key.clone())),
+                (Some((key, value)), _) => {
+                    take(key.clone(), value.clone(), Location::Memory(key.clone()));
+                    key < through
+                }
                 (None, Some((key, position))) => {
-                    let goes_on = take(key, value_at(position)?, location_of(&self.map.parts, position)?);
+                    let goes_on = key < *through;
+                    take(key, value_at(position)?, location_of(&self.map.parts, position)?);
                     position.number += 1;
                     goes_on
                 }
