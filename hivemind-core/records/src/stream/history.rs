@@ -174,10 +174,16 @@ impl History {
             // Later versions only matter if they count for the kept ones.
             let end = if kept == 0 { replaced.revision.next() } else { Revision::MAX };
             let through = (subject.clone(), replaced.revision);
-            sweep.all_but_last(&(subject.clone(), Revision(0)), &(subject, end), kept.into(), &through, |(_, revision), by, location| {
-                unwanted.push(Replaced { by, revision });
-                locations.push(location);
-            })?;
+            sweep.all_but_last(
+                &(subject.clone(), Revision(0)),
+                &(subject, end),
+                kept.into(),
+                &through,
+                |(_, revision), by, location| {
+                    unwanted.push(Replaced { by, revision });
+                    locations.push(location);
+                },
+            )?;
         }
         self.by_subject.remove_at(locations);
         self.remove_in_order(unwanted)
