@@ -1,4 +1,4 @@
-//! The threads that run the queries, clones and snapshots of programs.
+//! The threads that encode snapshots, and run the queries and clones of programs.
 //!
 //! A job may never end. So it gets no thread of tokio, whose runtime would wait for it, and it never waits behind another job.
 
@@ -32,7 +32,7 @@ impl JobThreads {
             };
         }
         let (sender, jobs) = sync_channel::<Job>(0);
-        let builder = std::thread::Builder::new().name("state-machine".to_owned());
+        let builder = std::thread::Builder::new().name("group-job".to_owned());
         // Not supervised: a job catches its panics. If the thread does not start, the channel is closed.
         let _detached = builder.spawn(move || {
             while let Ok(job) = jobs.recv_timeout(IDLE_TIME) {
