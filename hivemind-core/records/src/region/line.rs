@@ -27,6 +27,8 @@ const MAX_QUERIES: usize = 8;
 struct Place<Q> {
     ticket: Ticket,
     queries: Vec<Q>,
+    /// The time that its next call gives it.
+    call_time: Duration,
     /// When the queries get their idle answer. Without any: when the waiter is forgotten.
     ends_at: Time,
 }
@@ -61,7 +63,8 @@ impl<Q> Line<Q> {
 
     /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its earlier ticket.
     pub(crate) fn join(&mut self, waiter: u128, ticket: Ticket, query: Q, deadline: Time, now: Time) {
-        let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), ends_at: now });
+        let is_back = self.places.get(&waiter).is_some_and(|place| place.ticket == ticket);
+        let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), call_time: CALL_TIME, ends_at: now });
         self.by_end.remove(&(place.ends_at, waiter));
         place.ends_at = match place.queries.len() {
             0 => deadline,
@@ -75,6 +78,8 @@ impl<Q> Line<Q> {
         if self.calls.values().any(|call| call.waiters.contains(&waiter)) {
             self.answer(waiter, true, now);
         } else if !self.callable.contains(&(place.ticket, waiter)) {
+            // It has lost its opening to another waiter. Over a slow link, that would happen at each turn.
+            place.call_time = if is_back { RETURN_TIME.min(place.call_time * 2) } else { CALL_TIME };
             place.ticket = ticket;
             self.callable.insert((ticket, waiter));
         }
@@ -129,11 +134,12 @@ impl<Q> Line<Q> {
     fn call_next(&mut self, call: &mut Call, now: Time) {
         // That is 1, 1, 1, 2, 4 and so on. A few slow waiters do not disturb the order, and a paused program with many costs little time.
         let count = call.missed.saturating_sub(1).max(1);
-        call.ends_at = now + CALL_TIME;
+        call.ends_at = now;
         while call.waiters.len() < count
             && let Some((_, waiter)) = self.callable.pop_first()
         {
             call.waiters.push(waiter);
+call.ends_at = call.ends_at.max(now + self.places[&waiter].call_time);
             self.answer(waiter, true, now);
         }
     }

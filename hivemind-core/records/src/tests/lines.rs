@@ -56,6 +56,19 @@ fn a_waiter_that_never_takes_its_opening_cannot_hold_up_the_line() {
 }
 
 #[test]
+fn a_waiter_that_was_too_slow_gets_more_time() {
+    let mut line = line_of(&[1, 2, 3]);
+    let after = |calls: u32| Time::ZERO + CALL_TIME * calls;
+    assert_eq!(called(&mut line, FREE, after(0)), [1]);
+    assert_eq!(called(&mut line, FREE, after(1)), [2]);
+    line.advance(&[], after(1));
+    join(&mut line, 1, after(2));
+    assert_eq!(called(&mut line, FREE, after(2)), [1]);
+    assert!(called(&mut line, FREE, after(3)).is_empty());
+    assert_eq!(called(&mut line, FREE, after(4)), [3]);
+}
+
+#[test]
 fn waiters_that_never_return_leave_nothing_behind() {
     let mut line = line_of(&[1, 2, 3]);
     line.advance(FREE, Time::ZERO);
