@@ -201,6 +201,38 @@ async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt()
 }
 
 #[tokio::test]
+async fn waiting_readers_write_only_to_take_a_record() {
+    let site = Site::start().await;
+    let writes = async || {
+        let applied = site.node.handle().query(|machine| machine.groups().find(|status| status.name == "global")?.applied);
+        applied.await.unwrap().unwrap().0
+    };
+    for (client, stream) in site.clients().into_iter().zip(["first", "second"]) {
+        client.create_stream(stream, StreamConfig::log(None)).await.unwrap();
+        let config = ConsumerConfig::default();
+        client
+            .change(&RegionCommand::ConfigureConsumer { stream: name(stream), consumer: name("all"), config, start: None })
+            .await
+            .unwrap();
+        let mut readers = tokio::task::JoinSet::new();
+        for _ in 0..30 {
+            let mut reader = client.consumer(name(stream), name("all"));
+            readers.spawn(async move { reader.next(1).await });
+        }
+        let mut counts = Vec::new();
+        for number in 0..30 {
+            let before = writes().await;
+            client.append(stream, &format!("job{number}"), "").await.unwrap();
+            within("a reader gets the record", readers.join_next()).await.unwrap().unwrap().unwrap();
+            counts.push(writes().await - before);
+        }
+        // A disk that stalls lets one record call further readers, so the median counts.
+        counts.sort_unstable();
+        assert!(counts[counts.len() / 2] <= 4, "{counts:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_stop_during_the_request_for_a_lock_leaves_it_free() {
     let site = Site::start().await;
     for client in site.clients() {

@@ -36,6 +36,7 @@ pub mod journal_client;
 pub mod latency_samples;
 pub mod lease_candidates;
 pub mod ledger;
+mod line_waiter;
 pub mod link_faults;
 pub mod nat;
 pub mod network;

@@ -12,8 +12,10 @@ use hivemind_core::regions::{
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
+use hivemind_records::internal::Wanted;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
+use crate::line_waiter::LineWaiter;
 use crate::network::Slot;
 use crate::world::World;
 
@@ -289,6 +291,8 @@ struct Reader {
     work: Option<(Vec<(Revision, Subject)>, Time)>,
     /// What became of records, for the next request.
     settled: Vec<(Revision, Settlement)>,
+    /// Set after a fetch without records.
+    waiter: Option<LineWaiter>,
 }
 
 /// All clients. Call [`RegionClients::act`] regularly.
@@ -352,7 +356,7 @@ impl RegionClients {
     fn new_reader(&mut self) -> Reader {
         self.last_reader += 1;
         let number = self.last_reader;
-        Reader { connection: Connection::default(), number, asked_at: Time::ZERO, work: None, settled: Vec::new() }
+        Reader { connection: Connection::default(), number, asked_at: Time::ZERO, work: None, settled: Vec::new(), waiter: None }
     }
 
     /// Takes replies that have arrived, and sends new requests.
@@ -515,6 +519,10 @@ impl RegionClients {
         match reader.connection.take_reply(world, &mut self.rng) {
             Some(RegionReply::Result(RegionResult::Fetched { mut deliveries, timeout_ms, .. })) => {
                 reader.settled.clear();
+                if deliveries.is_empty() {
+                    let wanted = Wanted::Records { stream: stream(LOG), consumer: stream(CONSUMER) };
+                    reader.waiter = reader.connection.slot.map(|slot| LineWaiter::new(slot, wanted, reader.number.into()));
+                }
                 if Delivery::is_too_late(world.now().since(reader.asked_at), timeout_ms) {
                     reader.settled.extend(deliveries.drain(..).map(|delivery| (delivery.revision, Settlement::Returned)));
                 }
@@ -544,6 +552,12 @@ impl RegionClients {
         if reader.work.is_some() || self.prepared < 2 || !reader.connection.is_free(world) {
             return Ok(());
         }
+        if let Some(waiter) = &mut reader.waiter
+            && waiter.act(world)?
+        {
+            return Ok(());
+        }
+        reader.waiter = None;
         reader.asked_at = world.now();
         let name = if ClientBug::SharedReaderName.is_injected(world) { 0 } else { reader.number };
         let command = RegionCommand::Fetch {
@@ -553,7 +567,7 @@ impl RegionClients {
             settled: reader.settled.clone(),
             max: 1 + self.rng.below(4) as u16,
         };
-        // A real reader waits until there are records.
+        // A reader whose wait fails must not fetch in a loop.
         reader.connection.next_request_at = world.now() + MAX_PAUSE;
         reader.connection.send(RegionRequest::Change(command), world, &mut self.rng)
     }

@@ -139,7 +139,7 @@ impl<Q> Line<Q> {
             && let Some((_, waiter)) = self.callable.pop_first()
         {
             call.waiters.push(waiter);
-call.ends_at = call.ends_at.max(now + self.places[&waiter].call_time);
+            call.ends_at = call.ends_at.max(now + self.places[&waiter].call_time);
             self.answer(waiter, true, now);
         }
     }

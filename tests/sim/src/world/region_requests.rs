@@ -13,7 +13,7 @@ use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::wire;
+use hivemind_records::internal::{Query, wire};
 use hivemind_records::later;
 
 use super::{RequestPurpose, World};
@@ -71,6 +71,21 @@ impl World {
             RegionRequest::Ask { query, is_linearizable } => {
                 MachineInput::QueryGroup { request: id, group, query: codec::encode(&query).into(), is_linearizable }
             }
+        })
+    }
+
+    /// Sends a query that needs no quorum. No checker gets the answer.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn send_unchecked_query(&mut self, slot: Slot, query: &Query) -> Result<Option<RequestId>, Violation> {
+        let group = self.region;
+        let query = wire::encode_query(query).into();
+        self.send_request(slot, RequestPurpose::UseRegion, |request| MachineInput::QueryGroup {
+            request,
+            group,
+            query,
+            is_linearizable: false,
         })
     }
 
