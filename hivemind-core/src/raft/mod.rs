@@ -159,7 +159,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     receiver: Option<StateReceiver<S>>,
     /// Whether the other voters know all [`PeerMessage`](crate::node_message::PeerMessage)s.
     pub(crate) has_peer_messages: bool,
-    /// Whether the other voters can take digests, to compare copies and snapshots.
+    /// Whether the feature `v0-1-3` is on. Then the other voters can take digests, and know the other messages of that version.
     pub(crate) has_digests: bool,
     differing_state: Option<Box<DifferingState<S>>>,
     renewal: Renewal,
