@@ -172,6 +172,10 @@ impl ReplicatedData for Region {
         RegionState::topic_key(topic)
     }
 
+    fn expected_topic_key(command: &Bytes) -> Option<u64> {
+        RegionState::expected_topic_key(command)
+    }
+
     fn take_changes(&mut self) -> Vec<RegionTopic> {
         self.0.take_changes()
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::ReplicatedData;
+use super::channel::{Batch, Item};
 use super::replicated_state::ReplicatedState;
 use crate::context::Context;
 use crate::frame::Channel;
@@ -19,6 +20,8 @@ use crate::time::Time;
 const KEY_LIFETIME: Duration = Duration::from_secs(10);
 /// An announcement may be lost, so it is repeated after this many entries. An idle region sends none.
 const REPEAT_ENTRIES: u64 = 4096;
+/// The leader foresees the changes of this many commands of a batch. Decoding all would slow large batches, which are hardly deferred.
+const FORESEEN_COMMANDS: usize = 8;
 
 #[derive(Clone, Copy)]
 struct Announcement {
@@ -97,6 +100,19 @@ impl Interests {
         group.track_readers(from);
         // The change that a new watcher waits for may be deferred already.
         group.note_reader(from, ctx);
+    }
+
+    /// Lets the followers that wait for a batch store it during its round. Afterwards, their watchers would wait for a second sync.
+    pub(super) fn on_proposed<D: ReplicatedData>(&self, batch: &Batch, group: &mut RaftGroup<ReplicatedState<D>>) {
+        for item in batch.items().take(FORESEEN_COMMANDS) {
+            let Item::Body(command) = item else { continue };
+            let Some(key) = D::expected_topic_key(&command) else { continue };
+            for (follower, interest) in &self.of_followers {
+                if interest.contains(key) {
+                    group.expect_reader(*follower);
+                }
+            }
+        }
     }
 
     /// Entries have changed these topics.

@@ -603,6 +603,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                         self.disk_room.measure(group, self.files.as_deref(), self.admission.is_disk_full);
                         self.admission.awaits_successor = self.disk_room.awaits_successor(group, &self.admission.rules, ctx);
                         self.admission.awaits_version = self.versions.delays_commands(group, ctx.now.time);
+                        self.interests.on_proposed(&proposal.command, group);
                         if let Some(proposal) = self.admission.admit(group, proposal, may_use_data, ctx) {
                             self.unchecked = Some(GroupOutput::Proposed { proposal, deadline });
                             return false;

@@ -31,9 +31,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.raft.rounds.track_readers(node);
     }
 
+    /// The next entries concern a reader of this follower. It gets them at once, together with what was deferred.
+    pub(crate) fn expect_reader(&mut self, node: NodeId) {
+        self.raft.rounds.on_reader(node);
+    }
+
     /// A follower has a reader. It gets what was deferred, and the next entries at once.
     pub(crate) fn note_reader(&mut self, node: NodeId, ctx: &mut Context<'_>) {
-        self.raft.rounds.on_reader(node);
+        self.expect_reader(node);
         self.send_deferred(|follower| follower == node, ctx);
     }
 

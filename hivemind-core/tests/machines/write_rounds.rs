@@ -150,7 +150,7 @@ fn a_follower_has_its_own_write_when_it_gets_the_outcome() {
 }
 
 #[test]
-fn a_watcher_gets_a_change_one_hop_after_the_commit_and_a_rare_one_a_sync_later() {
+fn a_watcher_gets_a_change_one_hop_after_the_commit_also_after_many_other_writes() {
     let mut callers = Callers::new();
     for follower in FOLLOWERS {
         for is_rare in [false, true, false] {
@@ -161,9 +161,18 @@ fn a_watcher_gets_a_change_one_hop_after_the_commit_and_a_rare_one_a_sync_later(
             callers.net.run(seconds(1));
             callers.write(LEADER, LOG);
             let delay = callers.await_reply(follower, watch);
-            assert!(delay <= if is_rare { HOP + SYNC } else { HOP }, "{follower}, rare: {is_rare}: {delay:?}");
+            assert!(delay <= HOP, "{follower}, rare: {is_rare}: {delay:?}");
         }
     }
+}
+
+#[test]
+fn a_change_that_the_leader_has_not_foreseen_reaches_a_watcher_one_sync_later() {
+    let mut callers = Callers::new();
+    let watch = callers.start_read("v3", LOG, true);
+    callers.outlast_readers();
+    callers.propose(LEADER, &RegionCommand::DeleteStream { stream: name(LOG) });
+    assert!(callers.await_reply("v3", watch) <= ROUND + HOP + SYNC);
 }
 
 #[test]

@@ -123,6 +123,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
         None
     }
 
+    /// The key of the topics that a command will probably change. A wrong guess only costs time.
+    fn expected_topic_key(_command: &Bytes) -> Option<u64> {
+        None
+    }
+
     /// The topics that commands have changed since the last call.
     fn take_changes(&mut self) -> Vec<Self::Topic> {
         Vec::new()

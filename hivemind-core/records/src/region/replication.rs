@@ -122,6 +122,19 @@ impl ReplicatedData for RegionState {
         topic.key()
     }
 
+    fn expected_topic_key(command: &Bytes) -> Option<u64> {
+        let operation = match wire::borrow_operation(command)? {
+            Operation::Once { operation, .. } => *operation,
+            operation => operation,
+        };
+        let stream = match operation {
+            Operation::Write { stream, .. } => stream,
+            Operation::Transact { transaction, .. } | Operation::TransactFenced { transaction, .. } => transaction.table,
+            _ => return None,
+        };
+        RegionTopic::Stream(stream).key()
+    }
+
     fn take_changes(&mut self) -> Vec<RegionTopic> {
         self.data.streams.take_changes()
     }
