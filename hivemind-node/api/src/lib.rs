@@ -5,6 +5,7 @@ mod anonymous;
 pub mod key_escape;
 pub mod legacy;
 mod lock_name;
+mod lock_turn;
 pub mod model;
 pub mod origin;
 pub mod registry;
@@ -19,6 +20,7 @@ pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
     pub use crate::lock_name::{LockName, LockNameError};
+    pub use crate::lock_turn::LockTurn;
 }
 
 /// The default port of the HTTP API.

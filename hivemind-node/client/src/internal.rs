@@ -8,7 +8,7 @@ pub use hivemind_records::internal::{
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
 pub use crate::error::Refused;
 pub use crate::fenced_transaction::FencedTransaction;
-pub use crate::lock::resume_lock_request;
+pub use crate::lock::{resume_lock_request, with_one_place};
 pub use crate::node_client::{ApiResponse, NodeClient, SendError};
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};

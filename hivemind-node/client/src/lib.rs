@@ -16,6 +16,7 @@ mod key_client;
 mod key_pages;
 mod keys;
 mod lock;
+mod lock_line;
 mod lock_table;
 mod node_access;
 mod node_client;

@@ -6,10 +6,11 @@ use std::time::Duration;
 use hivemind_api::registry::EntryName;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::lock_line::{Place, Standing};
 use crate::lock_table::{Contender, Holder, entry_name, lock_name};
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
 use crate::stop::Stop;
-use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient};
+use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient, Revision};
 
 /// A contender asks again after this time, because the node at which it waits may be cut off.
 const POLL: Duration = Duration::from_secs(15);
@@ -17,7 +18,7 @@ const POLL: Duration = Duration::from_secs(15);
 impl RegionClient {
     /// Waits until this program has the lock with this name in the region. It also waits while the region has no quorum.
     ///
-    /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders get it in no certain order.
+    /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders get it in the order of their arrival.
     /// A name has up to 128 characters, such as `backup`, `user:42` or `jobs/import`.
     ///
     /// ```no_run
@@ -34,7 +35,7 @@ impl RegionClient {
     /// # }
     /// ```
     pub fn lock(&self, name: &str) -> LockRequest {
-        LockRequest { client: self.clone(), name: name.to_owned(), holder: None, ttl: DEFAULT_TTL, wait: Duration::MAX }
+        LockRequest { client: self.clone(), name: name.to_owned(), holder: None, ttl: DEFAULT_TTL, wait: Duration::MAX, waiter: None }
     }
 
     /// The [name of the program](LockRequest::holder) that has this lock now.
@@ -65,6 +66,8 @@ pub struct LockRequest {
     holder: Option<String>,
     ttl: Duration,
     wait: Duration,
+    /// See [`with_one_place`].
+    waiter: Option<u128>,
 }
 
 impl LockRequest {
@@ -176,11 +179,14 @@ impl LockRequest {
         check_ttl(self.ttl)?;
         let holder = self.holder.as_deref().map_or_else(|| Ok(self.client.own_name()), entry_name)?;
         let contender = Contender { client: self.client.clone(), name: lock_name(&self.name)?, holder, ttl: self.ttl };
+        // A single attempt needs no place.
+        let waiter = self.waiter.or_else(|| (!self.wait.is_zero()).then(|| self.client.batches.next()));
+        let mut place = waiter.map(|id| Place::new(&contender, id));
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
         let may_hold = |doubt: Option<Instant>| doubt.is_some_and(|time| time.elapsed() < self.ttl);
         while !stop.is_requested() {
-            match attempt(&contender, stop, remaining).await {
+            match attempt(&contender, place.as_mut(), stop, remaining).await {
                 Ok(Some(lock)) => return Ok(Some(lock)),
                 Ok(None) => {}
                 Err(error) if self.client.outlasts(&error, has_answered) && !remaining().is_zero() => {
@@ -199,6 +205,11 @@ impl LockRequest {
     }
 }
 
+/// Over HTTP, all clones of the result share one place in the line. So a first attempt that does not wait overtakes no other contender.
+pub fn with_one_place(request: LockRequest) -> LockRequest {
+    LockRequest { waiter: Some(request.client.batches.next()), ..request }
+}
+
 /// Waits for a lock after an attempt that has failed with this error. It also waits while the node restarts.
 ///
 /// # Errors
@@ -209,11 +220,24 @@ pub async fn resume_lock_request(request: LockRequest, first_error: &ClientError
 }
 
 /// Gets the lock, or waits until another attempt is useful.
-async fn attempt(contender: &Contender, stop: &Stop, remaining: impl Fn() -> Duration) -> Result<Option<Lock>, ClientError> {
+async fn attempt(contender: &Contender, place: Option<&mut Place>, stop: &Stop, remaining: impl Fn() -> Duration) -> Result<Option<Lock>, ClientError> {
+    let standing = match place {
+        Some(place) => stop.interrupting(place.wait(remaining().min(POLL))).await.transpose()?,
+        None => Some(Standing::Outside),
+    };
+    match standing {
+        Some(Standing::Behind) if remaining().is_zero() => {
+            let holder = holder(contender).await?.map_or_else(|| "an earlier contender".to_owned(), |(holder, _)| holder);
+            return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
+        }
+        Some(Standing::Behind) | None => return Ok(None),
+        Some(Standing::Called | Standing::Outside) => {}
+    }
+
     // A cancelled request could leave the lock taken for its lifetime.
     // Not supervised: it ends with its request. If the caller is gone by then, the dropped lock releases itself.
     let lock = tokio::spawn(take(contender.clone())).await.unwrap_or(Err(ClientError::OutcomeUnknown))?;
-    if lock.is_none() {
+    if lock.is_none() && standing == Some(Standing::Outside) {
         stop.interrupting(wait_for_holder(contender, remaining)).await.transpose()?;
     }
     Ok(lock)
@@ -228,14 +252,17 @@ async fn take(contender: Contender) -> Result<Option<Lock>, ClientError> {
     Ok(Some(Lock { token: token.0, renewals }))
 }
 
+async fn holder(contender: &Contender) -> Result<Option<(String, Revision)>, ClientError> {
+    match contender.client.holder_of(&contender.name).await {
+        // The node has just answered, so its address is right.
+        Err(ClientError::Unreachable { .. }) => Err(ClientError::Unavailable),
+        result => result,
+    }
+}
+
 /// Waits until the lock may be free. It only reads, so it is cancel safe.
 async fn wait_for_holder(contender: &Contender, remaining: impl Fn() -> Duration) -> Result<(), ClientError> {
-    let other = match contender.client.holder_of(&contender.name).await {
-        // The node has just answered, so its address is right.
-        Err(ClientError::Unreachable { .. }) => return Err(ClientError::Unavailable),
-        other => other?,
-    };
-    let Some((holder, known)) = other else { return Ok(()) };
+    let Some((holder, known)) = holder(contender).await? else { return Ok(()) };
     if remaining().is_zero() {
         return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
     }

@@ -267,6 +267,11 @@ pub fn lease(name: impl Display) -> Route {
     Route::new(format!("/srv/{}/leader", encoded(name).replace('/', "%2F")))
 }
 
+/// A place in the line for a lease.
+pub(crate) fn lock_turn(name: impl Display) -> Route {
+    Route::new(format!("{}/turn", lease(name).text))
+}
+
 /// The web-hooks of a resource, such as `app/dm`.
 pub fn web_hooks(resource: impl Display) -> Route {
     Route::new(format!("/{}/web-hooks", encoded(resource)))

@@ -60,6 +60,11 @@ impl Waiter {
         Ok(turn.has_come)
     }
 
+    /// The number by which a voter knows it.
+    pub fn id(&self) -> u128 {
+        self.id
+    }
+
     /// Its place according to the last answer.
     pub fn ticket(&self) -> Option<Ticket> {
         self.ticket

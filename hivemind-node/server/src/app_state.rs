@@ -26,6 +26,7 @@ use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::credential_uses::CredentialUses;
 use super::inquiry::Inquiries;
+use super::kept_places::KeptPlaces;
 use super::last_backup::LastBackup;
 use super::last_key_page::LastKeyPage;
 use super::open_connections::{OpenConnection, OpenConnections};
@@ -79,6 +80,7 @@ pub(super) struct AppState {
     /// See [`WATCHER_READS`].
     pub(super) watcher_reads: Semaphore,
     pub(super) record_reads: Arc<RecordReads>,
+    pub(super) kept_places: KeptPlaces,
     pub(super) last_key_page: LastKeyPage,
     /// When a stream was last seen to be a table, by the names of its region and itself.
     pub(super) known_tables: Mutex<HashMap<(RegionName, StreamName), Instant>>,
@@ -194,6 +196,7 @@ impl AppState {
             streams: StreamLimiter::new(limits.streams),
             watcher_reads: Semaphore::new(WATCHER_READS),
             record_reads: Arc::new(RecordReads::new()),
+            kept_places: KeptPlaces::default(),
             last_key_page: LastKeyPage::default(),
             known_tables: Mutex::default(),
             budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),

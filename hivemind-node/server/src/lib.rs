@@ -27,6 +27,7 @@ mod forwarding;
 mod handler;
 mod header_limits;
 mod inquiry;
+mod kept_places;
 mod last_backup;
 mod last_key_page;
 pub mod legacy;

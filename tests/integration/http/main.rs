@@ -14,6 +14,7 @@ mod listener;
 mod member_actions;
 mod member_history;
 mod metrics;
+mod lock_waiters;
 mod operations;
 mod oversized_configs;
 mod records;

@@ -236,9 +236,12 @@ async fn waiting_readers_write_only_to_take_a_record() {
 async fn a_stop_during_the_request_for_a_lock_leaves_it_free() {
     let site = Site::start().await;
     for client in site.clients() {
-        let request = client.lock("jobs/import").ttl(Duration::from_hours(1));
+        // The first request takes the lock, or joins its line.
+        for wait in [Duration::ZERO, Duration::MAX] {
+        let request = client.lock("jobs/import").ttl(Duration::from_hours(1)).wait(wait);
         assert_eq!(request.lead_until(tokio::task::yield_now(), async |_| ()).await, Ok(None));
         assert_eq!(client.leader("jobs/import").await, Ok(None));
+        }
     }
 }
 

@@ -342,6 +342,11 @@ impl SimCluster {
         &self.world
     }
 
+    /// The same, for requests that overlap.
+    pub fn world_mut(&mut self) -> &mut World {
+        &mut self.world
+    }
+
     fn slot(&self, name: &str) -> Result<Slot, SimClusterError> {
         let slot = NodeName::new(name).ok().and_then(|name| self.world.slot_of_name(&name));
         slot.ok_or_else(|| SimClusterError::NoSuchNode(name.to_owned()))

@@ -26,7 +26,7 @@ fn voter_count(view: &View) -> usize {
 }
 
 /// A cluster of three voters, a subscriber and two hosts, in which all know all members and all configs.
-fn healthy_cluster(seed: u64) -> SimCluster {
+pub(crate) fn healthy_cluster(seed: u64) -> SimCluster {
     let nodes = ["voter1", "voter2", "voter3"].map(|name| node(name, NodeKind::Voter));
     let others = [node("dns1", NodeKind::Subscriber), node("web1", NodeKind::Host), node("web2", NodeKind::Host)];
     let mut cluster =

@@ -5,6 +5,7 @@ mod checker_coverage;
 mod cli;
 mod cluster;
 mod injected_bugs;
+mod lock_waiters;
 mod many_nodes;
 mod public_outages;
 mod short_chaos;

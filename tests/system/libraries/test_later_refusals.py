@@ -30,6 +30,8 @@ def refusing_node(status: int, kind: str) -> Iterator[str]:
             self.send_response(200)
             self.send_header("Hivemind-Repeats-Writes", "true")
             self.end_headers()
+            if "/leader/turn" in self.path:
+                self.wfile.write(json.dumps({"has_come": True, "ticket": 1}).encode())
 
         def do_POST(self) -> None:
             self.rfile.read(int(self.headers.get("Content-Length", 0)))

@@ -30,9 +30,9 @@ def cancel_all() -> None:
 
 
 @pytest.mark.parametrize("arrives", [False, True])
-@pytest.mark.parametrize(("number", "next_text"), list(enumerate(["first"] * 4 + ["second"] * 3)))
+@pytest.mark.parametrize(("number", "next_text"), list(enumerate(["first"] * 5 + ["second"] * 3)))
 def test_cancelling_all_tasks_during_any_request_leaves_nothing_taken(scene: Scene, number: int, next_text: str, arrives: bool) -> None:
-    """The requests: register, lock, find the consumer, take a record, settle it, release, remove the instance."""
+    """The requests: register, get the turn, lock, find the consumer, take a record, settle it, release, remove the instance."""
 
     async def main() -> None:
         loop = asyncio.get_running_loop()

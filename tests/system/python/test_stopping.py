@@ -103,9 +103,9 @@ def test_interrupted_work_loses_no_attempt(scene: Scene, client: Client, interru
 
 
 @pytest.mark.parametrize("arrives", [False, True])
-@pytest.mark.parametrize(("number", "next_text"), list(enumerate(["first"] * 4 + ["second"] * 2)))
+@pytest.mark.parametrize(("number", "next_text"), list(enumerate(["first"] * 5 + ["second"] * 2)))
 def test_an_exit_during_any_request_leaves_nothing_taken(scene: Scene, client: Client, number: int, next_text: str, arrives: bool) -> None:
-    """The requests: register, lock, find the consumer, take a record, settle it, release."""
+    """The requests: register, get the turn, lock, find the consumer, take a record, settle it, release."""
 
     def interrupt() -> None:
         terminate()

@@ -124,7 +124,7 @@ impl Lines {
 
     /// Gives the answers of a line that was taken, each with the rights of this moment. Keeps the line if it still has waiters.
     fn advance(&mut self, wanted: Wanted, mut line: Line<Origin>, from: &Answering<'_, RegionData>) {
-        let found = if line.demand() == 0 { Ok(Vec::new()) } else { openings::find(from.data, &wanted, line.demand()) };
+        let found = if line.demand() == 0 { Ok(Vec::new()) } else { openings::find(from.data, &wanted, line.demand(), from.rules.time()) };
         let answer = |origin: Origin, reply| origin.denial(&wanted, from).unwrap_or_else(|| origin.answer(reply));
         let turns = match found.map_err(Fault::refusal) {
             Ok(openings) => line.advance(&openings, from.now),

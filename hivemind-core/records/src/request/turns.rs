@@ -13,6 +13,8 @@ pub enum Wanted {
     Records { stream: StreamName, consumer: StreamName },
     /// A key that only one of them can create, such as a lock. The table need not exist.
     Key { table: StreamName, key: Subject },
+    /// A key that only one session can hold.
+    Unheld { table: StreamName, key: Subject },
 }
 
 /// A place in a line. A voter issues it, and the waiter presents it again, so the order outlasts a change of the leader.

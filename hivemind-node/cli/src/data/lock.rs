@@ -11,7 +11,7 @@ use clap::Args;
 use hivemind_api::internal::LockName;
 use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
-use hivemind_client::internal::resume_lock_request;
+use hivemind_client::internal::{resume_lock_request, with_one_place};
 use hivemind_client::{ClientError, Lock, LockRequest, Lost, routes};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::printable::Printable;
@@ -83,6 +83,9 @@ pub(crate) async fn lock(client: ApiClient, args: &LockArgs, printer: &Printer) 
     let mut request = client.with_region(args.region.as_ref()).library()?.lock(args.name.as_str()).ttl(args.ttl);
     if let Some(holder) = holder {
         request = request.holder(&holder);
+    }
+    if args.wait != Some(Duration::ZERO) {
+        request = with_one_place(request);
     }
     let lock = acquire(&request, deadline, printer).await?;
     let result = run(&lock, args).await;

@@ -7,6 +7,7 @@ lock, it sends that request again to learn the token, and releases the lock.
 import contextlib
 import math
 import time
+import uuid
 from dataclasses import dataclass, replace
 
 from ._connection import RETRY_DELAY, WAIT, Connection, Request, duration, segment
@@ -38,6 +39,9 @@ class Contender:
     def renew(self, token: int, timeout: float) -> Request:
         return replace(self._post({"name": self.holder, "token": token}), timeout=timeout)
 
+    def wait_for_turn(self, waiter: str, ticket: int | None, wait: float) -> Request:
+        return Request("GET", f"{self._path()}/turn", {"region": self.region, "waiter": waiter, "ticket": ticket}, wait=wait)
+
     def wait_for_end(self, token: int, wait: float) -> Request:
         return Request("GET", self._path(), {"region": self.region, "after": token}, wait=wait)
 
@@ -62,6 +66,9 @@ class Lease:
         self._runtime = connection.runtime
         self._use = connection.use(Purpose.WORK)
         self._stop = connection.lifecycle.stop_flag()
+        #: The id and the place in the line for the lock.
+        self._waiter = uuid.uuid4().hex
+        self._ticket: int | None = None
         #: The request on its way that may take the lock.
         self._taking: Request | None = None
         #: Until then, an attempt without an answer may have the lock.
@@ -108,6 +115,9 @@ class Lease:
 
     async def _contend(self, until: float) -> None:
         while not self._stop.is_set():
+            is_in_line = await self._wait_for_turn(until)
+            if self._stop.is_set():
+                break
             try:
                 return await self._take()
             except OutcomeUnknown:
@@ -118,13 +128,37 @@ class Lease:
                     raise
                 remaining = until - time.monotonic()
                 if remaining <= 0:
-                    raise LockHeld(f"another program has the lock {self.contender.name}", "conflict") from error
+                    raise self._held_error() from error
                 other_token = error.revision
             # With the token 0, the own lease has just ended, and the request would wait for the next one.
-            if other_token:
+            if other_token and not is_in_line:
                 with contextlib.suppress(NotFound):
                     await self._connection.send(self.contender.wait_for_end(other_token, min(WAIT, remaining)))
         raise closed_error()
+
+    async def _wait_for_turn(self, until: float) -> bool:
+        """Returns false if there is no time to wait, or the node offers no line."""
+        remaining = until - time.monotonic()
+        if remaining <= 0:
+            return False
+        while remaining > 0:
+            # The first request only gets a ticket, with which the place outlasts a node.
+            wait = 0 if self._ticket is None else min(WAIT, remaining)
+            try:
+                turn = (await self._connection.send(self.contender.wait_for_turn(self._waiter, self._ticket, wait))).json()
+            except Error as error:
+                if error.is_temporary:
+                    raise
+                # If the refusal also concerns the lock, the attempt to take it reports that.
+                return False
+            self._ticket = turn["ticket"]
+            if turn["has_come"]:
+                return True
+            remaining = until - time.monotonic()
+        raise self._held_error()
+
+    def _held_error(self) -> LockHeld:
+        return LockHeld(f"another program has the lock {self.contender.name}", "conflict")
 
     async def _take(self) -> None:
         self._asked_at = _now()

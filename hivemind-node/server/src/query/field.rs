@@ -202,6 +202,18 @@ pub(crate) const LEASE_TTL: Field<Duration> = Field {
     default: || Duration::from_secs(15),
 };
 
+pub(crate) const WAITER: Field<Option<String>> = Field {
+    parameter: Parameter::in_query("waiter", "A random text that is the same in all requests of one wait.", &[]),
+    parse: |text| Ok(Some(text.to_owned())),
+    default: || None,
+};
+
+pub(crate) const TICKET: Field<Option<u64>> = Field {
+    parameter: Parameter::in_query("ticket", "With `waiter`: the value of `ticket` from the last response.", &[Pattern(REVISION_PATTERN)]),
+    parse: |text| number(text).map(Some),
+    default: || None,
+};
+
 pub(crate) const MAX_STALE: Field<Option<Duration>> = Field {
     parameter: Parameter::in_query(
         "max_stale",

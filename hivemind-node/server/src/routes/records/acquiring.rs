@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hivemind_client::internal::FencedTransaction;
-use hivemind_client::later::{Condition, EntryQuery, Failure, Outcome, Step, Transaction, Value};
-use hivemind_client::{ClientError, KeyClient, Revision, SubjectFilter};
+use hivemind_client::internal::{FencedTransaction, Waiter, Wanted, has_lines};
+use hivemind_client::later::{Condition, EntryQuery, Failure, Outcome, SessionId, Step, Transaction, Value};
+use hivemind_client::{ClientError, KeyClient, Revision, Subject, SubjectFilter};
 use tokio::time::sleep;
 
 use super::{RegionAccess, Waiting, bad_path};
@@ -18,11 +18,23 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fe
     let transaction = &fenced.keys;
     let waiting = Waiting::start(region.request, async { true }).await?;
     let mut outcome = run(region, keys, fenced).await?;
+    let mut place: Option<(&str, Waiter)> = None;
     while !region.request.options.wait.is_zero()
-        && let Some(key) = taken_key(transaction, &outcome)
+        && let Some((key, session)) = taken_key(transaction, &outcome)
     {
-        // An earlier request with this `Idempotency-Key` may have made further attempts.
-        let continues = region.client.was_repeated() || Box::pin(until_free(region, keys, &waiting, transaction, key)).await?;
+        let continues = if region.client.was_repeated() {
+            // An earlier request with this `Idempotency-Key` may have made further attempts.
+            true
+        } else if has_lines(&region.client) && !matches!(outcome.failures[0], (_, Failure::Delayed)) {
+            // The transaction may acquire several keys.
+            place.take_if(|(awaited, _)| *awaited != key);
+            let wanted = Wanted::Unheld { table: transaction.table.clone(), key: Subject::new(key).map_err(bad_path)? };
+            let id = region.waiter_id(&session.to_string());
+            let (_, waiter) = place.get_or_insert_with(|| (key, Waiter::resume(&region.client, wanted, id, None)));
+            Box::pin(waiting.until_turn(region.request, waiter)).await?
+        } else {
+            Box::pin(until_free(region, keys, &waiting, transaction, key)).await?
+        };
         if !continues && region.client.retry().is_none() {
             break;
         }
@@ -39,6 +51,10 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fe
         }
         outcome = next;
     }
+    // The next request of the session continues there.
+    if let Some((_, waiter)) = place {
+        waiter.keep_place();
+    }
     Ok(outcome)
 }
 
@@ -46,11 +62,14 @@ async fn run(region: &RegionAccess<'_>, keys: &KeyClient<'_>, attempt: &FencedTr
     region.in_time(attempt.run(keys, region.consistency()), ClientError::OutcomeUnknown).await
 }
 
-/// The key for which a transaction can wait: its first failure is that it cannot acquire it yet.
-fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<&'a str> {
+/// The key for which a transaction can wait, and its session: its first failure is that it cannot acquire it yet.
+fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<(&'a str, SessionId)> {
     let (place, failure) = outcome.failures.first()?;
     let (key, step) = transaction.steps.get(usize::from(*place))?;
-    matches!((step, failure), (Step::Acquire(..), Failure::Holder(_) | Failure::Delayed)).then_some(key)
+    match (step, failure) {
+        (Step::Acquire(_, session), Failure::Holder(_) | Failure::Delayed) => Some((key.as_str(), *session)),
+        _ => None,
+    }
 }
 
 /// A transaction that always fails. It takes the place of the next attempt, so that no other request with the same `Idempotency-Key` can

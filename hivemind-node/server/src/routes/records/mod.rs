@@ -22,7 +22,7 @@ use axum::http::HeaderValue;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
-use hivemind_client::internal::{Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, requests};
+use hivemind_client::internal::{Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, Waiter, requests};
 use hivemind_client::later::{ANONYMOUS, LeftOut};
 use hivemind_client::{
     BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records, RegionClient, WatchCursor, Written,
@@ -136,6 +136,16 @@ impl<'a> RegionAccess<'a> {
         // The number of connections limits the memory of request bodies.
         let page = if self.request.body.is_empty() { self.request.wait_aside(read).await } else { read.await };
         page.unwrap_or(Err(ClientError::Busy)).map_err(api_error)
+    }
+
+    /// The id of a waiter that this client calls `name`.
+    pub(super) fn waiter_id(&self, name: &str) -> u128 {
+        batch_id([b"waiter", self.sender().as_bytes(), self.client.region().as_bytes(), name.as_bytes()])
+    }
+
+    /// Joins a line without waiting. Returns whether the turn has come already.
+    pub(super) async fn join_line(&self, waiter: &mut Waiter) -> Result<bool, ApiError> {
+        self.in_time(waiter.ask(false), ClientError::Unavailable).await
     }
 
     /// Changes the region.

@@ -4,11 +4,12 @@
 //! answered at once. A wait cannot begin without that check.
 
 use hivemind_api::model::ApiErrorKind;
+use hivemind_client::internal::Waiter;
 use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{ReadStart, Revision, StreamName, Subject, SubjectFilter};
 use tokio::time::Instant;
 
-use super::{RegionAccess, Selection, bad_path};
+use super::{RegionAccess, Selection, api_error, bad_path};
 use crate::api_error::ApiError;
 use crate::request_context::RequestContext;
 
@@ -68,6 +69,18 @@ impl Waiting {
         let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
         // The next read reports an error.
         self.wait_for(region.request, selection.cursor_after(after).wait(&region.client, 1)).await.is_some()
+    }
+
+    /// Waits in a line until the turn has come. Returns `false` if the time is over.
+    pub(crate) async fn until_turn(&self, request: &RequestContext, waiter: &mut Waiter) -> Result<bool, ApiError> {
+        while Instant::now() < self.until
+            && let Some(answer) = self.wait_for(request, waiter.ask(true)).await
+        {
+            if answer.map_err(api_error)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Waits for `event`. Returns `None` if the time is over, if the position is unknown, or if the server stops.

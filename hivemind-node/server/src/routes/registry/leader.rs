@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::internal::LockName;
+use hivemind_api::internal::{LockName, LockTurn};
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
-use hivemind_client::internal::{Query, requests};
-use hivemind_client::{ClientError, routes};
-use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
+use hivemind_client::internal::{Ticket, Waiter, Wanted, has_lines, requests};
+use hivemind_client::ClientError;
+use hivemind_core::regions::{NewRecord, Record, Revision};
+use hivemind_core::wire::access::Right;
 
-use super::{RegistryAccess, delete_entry, holder, not_written, read_entry, respond, updated_at};
+use super::contender::Contender;
+use super::{RegistryAccess, delete_entry, holder, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
@@ -48,6 +50,12 @@ pub(crate) const ROUTES: &[Route] = &[
         .path_parameters(&[LOCK])
         .parameters(&[REGION, IF_MATCH])
         .handled_by(|request| Box::pin(resign(request))),
+    // A waiter delays the others, so it needs the right of a holder.
+    Operation::read_records::<LockTurn>("/srv/{registered}/leader/turn", "awaitTurn", "Stand in the line for the lease, without acquiring it")
+        .right(Right::Write)
+        .path_parameters(&[LOCK])
+        .parameters(&[REGION, WAIT])
+        .handled(&WithQuery(|request, query| Box::pin(turn(request, query)))),
 ];
 
 fn lock_name(request: &RequestContext) -> Result<LockName, ApiError> {
@@ -113,7 +121,8 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
             if let Some(registered) = service.service() {
                 registry.prepare_lease(&registered).await?;
             }
-            let token = registry.acquire_when_free(&service, &host, lifetime_ms).await?;
+            let contender = Contender { registry: &registry, service: &service, host: &host, lifetime_ms };
+            let token = contender.acquire().await?;
             // The request may be repeated, and the lease of the first attempt may have ended since.
             if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
                 registry.renew(&service, token, lifetime_ms).await?;
@@ -135,51 +144,6 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
 }
 
 impl RegistryAccess<'_> {
-    /// Like [`RegistryAccess::acquire`], again after each change of the lease while the client waits.
-    async fn acquire_when_free(&self, service: &LockName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
-        let waiting = Waiting::start(self.request, async { true }).await?;
-        let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
-        loop {
-            let refusal = match self.acquire(service, host, lifetime_ms).await {
-                Err(refusal) if refusal.revision.is_some() && !self.request.options.wait.is_zero() => refusal,
-                result => return result,
-            };
-            // The table may have dropped the changes since an old lease, so the wait begins at the present.
-            let query = Query::Newest { stream: self.table.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
-            let now = self.region.records(&query).await?;
-            let is_same = now.records.first().map(|lease| lease.revision.0) == refusal.revision;
-            let continues = match is_same {
-                true => waiting.until_changed(&self.region, &self.table, &filter, now.through).await,
-                false => waiting.wait_for(self.request, async {}).await.is_some(),
-            };
-            if !continues {
-                return Err(refusal);
-            }
-        }
-    }
-
-    /// Writes a lease if there is none. Returns its token.
-    async fn acquire(&self, service: &LockName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
-        let body = serde_json::to_vec(&serde_json::json!({ "name": host.as_str() })).expect("a string");
-        let record =
-            NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(service.lease_key(), body.into()) };
-        match self.write(vec![record]).await {
-            Ok(written) => written.ok_or_else(not_written),
-            Err(error) if error.kind == ApiErrorKind::Changed => {
-                let leader = self.leader(&service.lease_key()).await.ok().flatten().unwrap_or_else(|| "another host".to_owned());
-                let region = &self.request.options.region;
-                let region = if region.is_global() { String::new() } else { format!("&region={region}") };
-                let path: &str = &routes::lease(service);
-                let detail = format!(
-                    "{leader} leads the service {service}; wait for a change with GET {path}?after=TOKEN&wait=1m{region}, or \
-                     send the token to renew your own lease"
-                );
-                Err(ApiError { kind: ApiErrorKind::Conflict, detail, ..error })
-            }
-            Err(error) => Err(error),
-        }
-    }
-
     async fn renew(&self, service: &LockName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
         let command = requests::Renew { stream: self.table.clone(), subject: service.lease_key(), revision: token, lifetime_ms };
         match self.region.propose(command).await {
@@ -190,6 +154,37 @@ impl RegistryAccess<'_> {
             result => result.map(drop),
         }
     }
+}
+
+route_query! {
+    struct TurnQuery {
+        waiter: Option<String> = WAITER,
+        ticket: Option<u64> = TICKET,
+    }
+}
+
+/// Waits until the client should acquire the lease. It takes nothing, so the client can abandon it.
+async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, ApiError> {
+    let RegistryAccess { region, table, .. } = leases(request)?;
+    let wanted = Wanted::Key { table, key: lock_name(request)?.lease_key() };
+    // A node that is not a member yet cannot know whether there are lines.
+    request.view()?;
+    if !has_lines(&region.client) {
+        let detail = "lines do not work during an upgrade, or from a ship to a region ashore; acquire the lease with the parameter `wait`";
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    let mut waiter = match &query.waiter {
+        Some(name) => Waiter::resume(&region.client, wanted, region.waiter_id(name), query.ticket.map(Ticket)),
+        None => Waiter::new(&region.client, wanted),
+    };
+    let waiting = Waiting::start(request, async { true }).await?;
+    let has_come = region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
+    let Ticket(ticket) = waiter.ticket().expect("each answer has a ticket");
+    // Without a name, no later request can continue the wait.
+    if query.waiter.is_some() {
+        waiter.keep_place();
+    }
+    Ok(response::json(&LockTurn { has_come, ticket }))
 }
 
 /// Ends the lease early.

@@ -1,6 +1,7 @@
 //! The registry: `/app` and `/srv`. `docs/reference/registry.md` describes it.
 
 pub(super) mod applications;
+mod contender;
 pub(super) mod leader;
 mod master;
 pub(super) mod services;
