@@ -220,7 +220,12 @@ pub async fn resume_lock_request(request: LockRequest, first_error: &ClientError
 }
 
 /// Gets the lock, or waits until another attempt is useful.
-async fn attempt(contender: &Contender, place: Option<&mut Place>, stop: &Stop, remaining: impl Fn() -> Duration) -> Result<Option<Lock>, ClientError> {
+async fn attempt(
+    contender: &Contender,
+    place: Option<&mut Place>,
+    stop: &Stop,
+    remaining: impl Fn() -> Duration,
+) -> Result<Option<Lock>, ClientError> {
     let standing = match place {
         Some(place) => stop.interrupting(place.wait(remaining().min(POLL))).await.transpose()?,
         None => Some(Standing::Outside),

@@ -71,6 +71,10 @@ class Branch:
         answer = client.send("DELETE", LOCK, headers={"If-Match": f'"{hold.token}"'})
         assert answer.status < 300 or self.now() > expiry, f"the lock has ended before its lifetime: {answer}"
 
+    def miss_turn(self, client: Client) -> None:
+        """Stands in the line for the lock, and never takes it, like a program that is killed. The others must still get it."""
+        client.send("GET", f"{LOCK}/turn?waiter={uuid.uuid4().hex}&wait=1s").json()
+
     def order(self, client: Client) -> None:
         self.append(client, Entry(ORDERS, uuid.uuid4().hex, self.site.name))
 
@@ -78,7 +82,7 @@ class Branch:
         """The branches share one consumer."""
         start = self.now()
         reader = {"reader": self.site.name}
-        records = client.send("POST", f"{CONSUMER}/fetch", {**reader, "max": 100}).json()["records"]
+        records = client.send("POST", f"{CONSUMER}/fetch?wait=1s", {**reader, "max": 100}).json()["records"]
         span = Span(start)
         self.ledger.deliveries.extend([Delivery(record["subject"], span) for record in records])
         if records:
@@ -110,6 +114,7 @@ BILLING = Work("fetches", Branch.consume, f"write global/{ORDERS}")
 WORKS = [
     Work("transfers", Branch.transfer, f"write global/{KEYS}/bank"),
     Work("locks", Branch.hold_lock, "write global/registry"),
+    Work("waiters", Branch.miss_turn, "write global/registry/srv/closing"),
     Work("orders", Branch.order, f"write global/{ORDERS}"),
     BILLING,
 ]

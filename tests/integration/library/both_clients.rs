@@ -238,9 +238,9 @@ async fn a_stop_during_the_request_for_a_lock_leaves_it_free() {
     for client in site.clients() {
         // The first request takes the lock, or joins its line.
         for wait in [Duration::ZERO, Duration::MAX] {
-        let request = client.lock("jobs/import").ttl(Duration::from_hours(1)).wait(wait);
-        assert_eq!(request.lead_until(tokio::task::yield_now(), async |_| ()).await, Ok(None));
-        assert_eq!(client.leader("jobs/import").await, Ok(None));
+            let request = client.lock("jobs/import").ttl(Duration::from_hours(1)).wait(wait);
+            assert_eq!(request.lead_until(tokio::task::yield_now(), async |_| ()).await, Ok(None));
+            assert_eq!(client.leader("jobs/import").await, Ok(None));
         }
     }
 }

@@ -15,7 +15,9 @@ use crate::state::data::RegionData;
 pub(crate) fn check_rights(data: &RegionData, wanted: &Wanted, access: &Access<'_>) -> Result<(), Refusal> {
     match wanted {
         Wanted::Records { stream, .. } => data.streams.rights_for_key(access, Right::Write, stream, "")?.check_prefix("")?,
-        Wanted::Key { table, key } | Wanted::Unheld { table, key } => data.streams.rights_for_key(access, Right::Write, table, key.as_str())?.check(key.as_str())?,
+        Wanted::Key { table, key } | Wanted::Unheld { table, key } => {
+            data.streams.rights_for_key(access, Right::Write, table, key.as_str())?.check(key.as_str())?
+        }
     }
     Ok(())
 }
@@ -46,6 +48,8 @@ pub(crate) fn topics(data: &RegionData, wanted: &Wanted) -> Vec<RegionTopic> {
         Wanted::Records { stream, consumer } => {
             topics_of(&data.streams, &Query::ConsumerReady { stream, consumer, scan: ConsumerScan::default() })
         }
-        Wanted::Key { table, key } | Wanted::Unheld { table, key } => vec![RegionTopic::Stream(table.clone()), RegionTopic::Records(table, key)],
+        Wanted::Key { table, key } | Wanted::Unheld { table, key } => {
+            vec![RegionTopic::Stream(table.clone()), RegionTopic::Records(table, key)]
+        }
     }
 }

@@ -43,7 +43,9 @@ async fn every_waiting_route_answers_at_once_to_an_unknown_position() {
 
 async fn poll_all(site: &Site, statuses: &[u16]) {
     // The region keeps the position of a consumer, so the client has none. Nor has one that waits to acquire something.
-    for route in Route::all().iter().filter(|route| route.has("wait") && !["awaitTurn", "fetchRecords", "leadService", "transact"].contains(&route.id()))
+    for route in Route::all()
+        .iter()
+        .filter(|route| route.has("wait") && !["awaitTurn", "fetchRecords", "leadService", "transact"].contains(&route.id()))
     {
         let position = ["after", "from"].into_iter().find(|name| route.has(name)).expect("a waiting route has a position");
         let mut paths = vec![format!("{}?{position}={FUTURE}&wait=1m", site.path(&route.path))];

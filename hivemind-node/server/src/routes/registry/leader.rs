@@ -6,8 +6,8 @@ use axum::response::Response;
 use hivemind_api::internal::{LockName, LockTurn};
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
-use hivemind_client::internal::{Ticket, Waiter, Wanted, has_lines, requests};
 use hivemind_client::ClientError;
+use hivemind_client::internal::{Ticket, Waiter, Wanted, has_lines, requests};
 use hivemind_core::regions::{NewRecord, Record, Revision};
 use hivemind_core::wire::access::Right;
 
@@ -51,11 +51,15 @@ pub(crate) const ROUTES: &[Route] = &[
         .parameters(&[REGION, IF_MATCH])
         .handled_by(|request| Box::pin(resign(request))),
     // A waiter delays the others, so it needs the right of a holder.
-    Operation::read_records::<LockTurn>("/srv/{registered}/leader/turn", "awaitTurn", "Stand in the line for the lease, without acquiring it")
-        .right(Right::Write)
-        .path_parameters(&[LOCK])
-        .parameters(&[REGION, WAIT])
-        .handled(&WithQuery(|request, query| Box::pin(turn(request, query)))),
+    Operation::read_records::<LockTurn>(
+        "/srv/{registered}/leader/turn",
+        "awaitTurn",
+        "Stand in the line for the lease, without acquiring it",
+    )
+    .right(Right::Write)
+    .path_parameters(&[LOCK])
+    .parameters(&[REGION, WAIT])
+    .handled(&WithQuery(|request, query| Box::pin(turn(request, query)))),
 ];
 
 fn lock_name(request: &RequestContext) -> Result<LockName, ApiError> {
