@@ -15,16 +15,27 @@ const WATCHERS: usize = 100;
 const FILLED_KEYS: u64 = 100_000;
 /// The maximum number of connections of a client.
 const CONNECTIONS: usize = 8;
+/// The ports for clients.
+pub(crate) const PORTS: [u16; 3] = [12_370, 12_371, 12_372];
 
-pub(crate) struct Etcd<'a> {
-    servers: &'a [Server],
-    leader: &'a str,
-    is_warm: bool,
+pub(crate) struct Etcd {
+    pub(crate) servers: Vec<Server>,
+    pub(crate) folder: tempfile::TempDir,
+    /// The writes of the warm-up that are still to do.
+    cold_writes: u64,
 }
 
-impl<'a> Etcd<'a> {
-    pub(crate) fn new(servers: &'a [Server], leader: &'a str) -> Self {
-        Etcd { servers, leader, is_warm: false }
+impl Etcd {
+    pub(crate) async fn start(cold_writes: u64) -> Result<Self> {
+        let folder = tempfile::tempdir()?;
+        let servers = start_etcd(folder.path())?;
+        find_etcd_leader().await?;
+        Ok(Etcd { servers, folder, cold_writes })
+    }
+
+    /// Another row has made the history long, so only the keys of these rows are missing.
+    pub(crate) fn shorten_warm_up(&mut self) {
+        self.cold_writes = self.cold_writes.min(3 * KEYS);
     }
 
     /// `None` if etcd has no such row.
@@ -34,15 +45,14 @@ impl<'a> Etcd<'a> {
             "get" => true,
             _ => return Ok(None),
         };
+        let leader = find_etcd_leader().await?;
         let mut clients = Vec::new();
         for _ in 0..in_flight.min(CONNECTIONS) {
-            clients.push(etcd_client::Client::connect([self.leader], None).await?.kv_client());
+            clients.push(etcd_client::Client::connect([&leader], None).await?.kv_client());
         }
-        if !std::mem::replace(&mut self.is_warm, true) {
-            warm_up(|number| request(clients[0].clone(), false, number)).await?;
-        }
+        warm_up(std::mem::take(&mut self.cold_writes), |number| request(clients[0].clone(), false, number)).await?;
         let operation = move |worker: usize, number| request(clients[worker % clients.len()].clone(), is_read, number);
-        measure(self.servers, in_flight, duration, operation).await.map(Some)
+        measure(&self.servers, in_flight, duration, operation).await.map(Some)
     }
 }
 
@@ -54,11 +64,11 @@ async fn request(mut client: etcd_client::KvClient, is_read: bool, number: u64) 
     Ok(())
 }
 
-pub(crate) fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
+fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
     let peers: Vec<String> = (0..3).map(|node| format!("e{node}=http://127.0.0.1:{}", 12_380 + node)).collect();
     let node = |node: usize| {
         let peer = format!("http://127.0.0.1:{}", 12_380 + node);
-        let client = format!("http://127.0.0.1:{}", 12_370 + node);
+        let client = format!("http://127.0.0.1:{}", PORTS[node]);
         let data = folder.join(format!("etcd{node}")).display().to_string();
         let name = format!("e{node}");
         let cluster = peers.join(",");
@@ -81,8 +91,8 @@ pub(crate) fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
 pub(crate) async fn find_etcd_leader() -> Result<String> {
     let mut leader = None;
     for _ in 0..100 {
-        for node in 0..3 {
-            let address = format!("http://127.0.0.1:{}", 12_370 + node);
+        for port in PORTS {
+            let address = format!("http://127.0.0.1:{port}");
             if let Ok(mut client) = etcd_client::Client::connect([&address], None).await
                 && let Ok(status) = client.status().await
                 && status.leader() != 0
@@ -167,7 +177,7 @@ pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &P
         drop(servers);
         let start = Instant::now();
         servers = start_etcd(folder)?;
-        let addresses = (0..3).map(|node| format!("http://127.0.0.1:{}", 12_370 + node)).collect::<Vec<_>>();
+        let addresses = PORTS.map(|port| format!("http://127.0.0.1:{port}"));
         let options = etcd_client::ConnectOptions::new().with_timeout(Duration::from_secs(1));
         loop {
             if let Ok(mut client) = etcd_client::Client::connect(&addresses, Some(options.clone())).await

@@ -41,9 +41,12 @@ fn start_servers(folder: &Path, syncs: bool) -> Result<Vec<Server>> {
     (0..3).map(node).collect()
 }
 
-async fn connect(port: u16) -> Result<Context> {
+pub(crate) async fn connect(port: u16) -> Result<Context> {
     let options = async_nats::ConnectOptions::new().ignore_discovered_servers().retry_on_initial_connect();
-    Ok(jetstream::new(options.connect(format!("127.0.0.1:{port}")).await?))
+    let client = options.connect(format!("127.0.0.1:{port}")).await?;
+    // Otherwise the first requests would wait for the connection.
+    tokio::time::timeout(Duration::from_secs(20), client.flush()).await??;
+    Ok(jetstream::new(client))
 }
 
 /// Creates a stream, and connects to its leader, which is the fastest way.
@@ -63,7 +66,7 @@ async fn create_stream(name: &str, port: u16) -> Result<(Context, Stream)> {
 }
 
 /// Sends `count` messages, and then waits for their acknowledgements.
-async fn append(client: Context, stream: &str, number: u64, count: u64) -> Result<()> {
+pub(crate) async fn append(client: Context, stream: &str, number: u64, count: u64) -> Result<()> {
     let mut acknowledgements = Vec::new();
     for number in number * count..(number + 1) * count {
         acknowledgements.push(client.publish(format!("{stream}.k{}", number % SUBJECTS), Bytes::from_static(&BODY)).await?);
@@ -95,19 +98,26 @@ async fn consume(servers: &[Server]) -> Result<Reading> {
 }
 
 pub(crate) struct JetStream {
-    servers: Vec<Server>,
+    pub(crate) servers: Vec<Server>,
+    pub(crate) ports: [u16; 3],
     _folder: tempfile::TempDir,
     client: Context,
     syncs: bool,
-    is_warm: bool,
+    /// The writes of the warm-up that are still to do.
+    pub(crate) cold_writes: u64,
 }
 
 impl JetStream {
-    pub(crate) async fn start(syncs: bool) -> Result<Self> {
+    pub(crate) async fn start(syncs: bool, cold_writes: u64) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let servers = start_servers(folder.path(), syncs)?;
         let (client, _) = create_stream("bench", first_port(syncs)).await?;
-        Ok(JetStream { servers, _folder: folder, client, syncs, is_warm: false })
+        let ports = [0, 1, 2].map(|node| first_port(syncs) + node);
+        Ok(JetStream { servers, ports, _folder: folder, client, syncs, cold_writes })
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        if self.syncs { "JetStream, synced" } else { "JetStream" }
     }
 
     /// `None` if JetStream has no such row.
@@ -120,9 +130,7 @@ impl JetStream {
             _ => return Ok(None),
         };
         let client = self.client.clone();
-        if !std::mem::replace(&mut self.is_warm, true) {
-            warm_up(|number| append(client.clone(), "bench", number, 1)).await?;
-        }
+        warm_up(std::mem::take(&mut self.cold_writes), |number| append(client.clone(), "bench", number, 1)).await?;
         let mut reading =
             measure(&self.servers, in_flight, duration, move |_, number| append(client.clone(), "bench", number, count)).await?;
         reading.per_second *= count as f64;

@@ -2,43 +2,66 @@
 //!
 //! Install `etcd-server`, `nats-server`, `protobuf-compiler` and `libprotobuf-dev`. In the root of the repository:
 //!
-//! `cargo build --release -p hivemind-node -p hivemind-benches && cargo run --release --manifest-path benches/peers/Cargo.toml [ROW…]
-//! [--seconds N] [--rounds N] [--in-flight N,…] [--released FOLDER]`
+//! `cargo build --release -p hivemind-node -p hivemind-benches && cargo run --release --manifest-path benches/peers/Cargo.toml -- [ROW…] [OPTION…]`
 //!
 //! | row | measures |
 //! |---|---|
+//! | `arrivals` | the latency of puts with an `Idempotency-Key`, gets and appends, for independent callers on all three nodes |
+//! | `idle` | the CPU time and the wake-ups of an idle voter |
+//! | `lone` | the packets, wake-ups and CPU time of a put and a get at 100 a second, less the idle share |
+//! | `delay` | the time from the start of a put to a watcher on the leader, and on the followers |
+//! | `failover` | the time from the kill of the leader to the next put |
 //! | `rates` | puts, linearizable reads, appends, batches and a consumer, also over HTTP, and the CPU time of the servers and the client. Ratios are hivemind to the system in the line |
 //! | `put`, `append`, … | one of these, by its name in `benches/src/bin/regions.rs` |
 //! | `floor` | the least time that a put can take on this machine: two round trips and one fdatasync |
 //! | `watch` | the time from a put to the last of 100 watchers, against etcd |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all servers to the first put, against etcd |
 //!
-//! Without rows, it runs all. Rates are measured after 300,000 writes. `--released` adds the programs of an earlier version, which
-//! `benches/build-released` builds.
+//! Without rows, it runs all. `HIVEMIND_PROGRAMS` can name a folder with other programs than those in `target/release`.
 //!
-//! The systems take turns in each row, so that a busy machine slows all of them. Values have 256 bytes. Each client waits for the answer to each request.
+//! | option | meaning | default |
+//! |---|---|---|
+//! | `--seconds N` | the length of a turn | 10 |
+//! | `--rounds N` | the turns of each system, whose median is printed | 5 |
+//! | `--warm-up WRITES` | the writes to each table and log before `arrivals` and `rates` | 300000 |
+//! | `--per-second N,…` | the rates of `arrivals` | 200,2000,6000 |
+//! | `--operations NAME,…` | its operations | put,get,append |
+//! | `--in-flight N,…` | the callers of `rates` | 1,16,64,256 |
+//! | `--peers NAME,…` | the other systems, or `none` | etcd,jetstream-synced,jetstream |
+//! | `--released FOLDER` | adds the programs of an earlier version, which `benches/build-released` builds | |
+//!
+//! The systems take turns in each row, so that a busy machine slows all of them. Values have 256 bytes. In `rates`, each client waits for its last answer.
 //! JetStream by default acknowledges a message before it is synced to disk. It also runs with `sync_interval: always`. etcd and hivemind sync first.
 
+mod activity;
+mod arrivals;
+mod callers;
 mod etcd;
 mod floor;
+mod http;
 mod jetstream;
+mod options;
+mod quiet;
 mod rates;
 mod regions;
+mod voters;
 
-use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use futures_util::TryStreamExt as _;
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: hivemind-peers [rates|floor|watch|fill]… [--seconds N] [--rounds N] [--in-flight N,…] [--released FOLDER]";
-const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
+use crate::etcd::Etcd;
+use crate::jetstream::JetStream;
+use crate::options::{Options, RATE_ROWS};
+
 const BODY: [u8; 256] = [b'x'; 256];
-const WARM_UP_WRITES: u64 = 300_000;
+/// A system has this time after its turn to finish its work in the background.
+const PAUSE: Duration = Duration::from_millis(250);
 
 #[derive(Clone, Copy, Default)]
 struct Reading {
@@ -70,57 +93,83 @@ fn start(program: &str, arguments: &[String]) -> Result<Server> {
     Ok(Server(command.spawn().with_context(|| format!("cannot start {program}; install it"))?))
 }
 
+/// The other systems. All rows share them, so that each is filled once.
+#[derive(Default)]
+struct Peers {
+    etcd: Option<Etcd>,
+    jetstreams: Vec<JetStream>,
+}
+
+impl Peers {
+    /// Starts the systems that the selected rows need.
+    async fn start(options: &Options) -> Result<Self> {
+        let mut peers = Peers::default();
+        let is_needed = |peer, rows: &[&str]| options.peers.contains(&peer) && rows.iter().any(|row| options.has_row(row));
+        if is_needed("etcd", &["arrivals", "put", "http-put", "keyed-put", "get", "watch", "fill"]) {
+            peers.etcd = Some(Etcd::start(options.warm_up).await?);
+        }
+        for (peer, syncs) in [("jetstream-synced", true), ("jetstream", false)] {
+            if is_needed(peer, &["arrivals", "append", "batch", "consume"]) {
+                peers.jetstreams.push(JetStream::start(syncs, options.warm_up).await?);
+            }
+        }
+        Ok(peers)
+    }
+}
+
 #[tokio::main]
 async fn main() -> Result<()> {
-    let mut seconds = 10;
-    let mut rounds = 3;
-    let mut rows = Vec::new();
-    let mut in_flight = IN_FLIGHT.to_vec();
-    let mut released = None;
-    let mut arguments = std::env::args().skip(1);
-    while let Some(argument) = arguments.next() {
-        let mut value = || arguments.next().context(USAGE)?.parse().context(USAGE);
-        match argument.as_str() {
-            "--seconds" => seconds = value()?,
-            "--rounds" => rounds = value()?,
-            "--in-flight" => in_flight = arguments.next().context(USAGE)?.split(',').map(str::parse).collect::<Result<_, _>>()?,
-            "--released" => released = Some(arguments.next().context(USAGE)?),
-            "rates" | "floor" | "watch" | "fill" => rows.push(argument),
-            row if rates::ROWS.contains(&row) => rows.push(argument),
-            _ => bail!(USAGE),
+    let options = Options::read()?;
+    let has_rates = RATE_ROWS.iter().any(|row| options.has_row(row));
+    if has_rates {
+        // A missing program must not show only after the long rows.
+        options.regions()?;
+    }
+    if quiet::ROWS.iter().any(|row| options.has_row(row)) {
+        quiet::compare(&options).await?;
+    }
+    let mut peers = Peers::start(&options).await?;
+    let failed = if options.has_row("arrivals") { arrivals::compare(&options, &mut peers).await? } else { 0 };
+    if has_rates {
+        rates::compare(&options, &mut peers).await?;
+    }
+    peers.jetstreams.clear();
+    if options.has_row("floor") {
+        floor::print(tempfile::tempdir()?.path())?;
+    }
+    if options.has_row("watch") {
+        print_row_of_regions(&options, "watch")?;
+        if peers.etcd.is_some() {
+            println!("etcd\n{}", etcd::watch_etcd(&etcd::find_etcd_leader().await?).await?);
         }
     }
-    ensure!(seconds > 0 && rounds > 0, "--seconds and --rounds must be at least 1");
-    let is_selected = |row: &str| rows.is_empty() || rows.iter().any(|wanted| wanted == row);
-    let regions = PathBuf::from(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into())).join("release/regions");
-    ensure!(regions.exists(), "{} is missing; run `cargo build --release -p hivemind-node -p hivemind-benches`", regions.display());
-    let folder = tempfile::tempdir()?;
-    let etcd = etcd::start_etcd(folder.path())?;
-    let leader = etcd::find_etcd_leader().await?;
-    let rate_rows: Vec<_> = rates::ROWS.into_iter().filter(|row| is_selected("rates") || is_selected(row)).collect();
-    if !rate_rows.is_empty() {
-        let plan = rates::Plan { rows: rate_rows, in_flight, rounds, duration: Duration::from_secs(seconds) };
-        rates::compare(&plan, &regions, released.as_deref(), etcd::Etcd::new(&etcd, &leader)).await?;
-    }
-    if is_selected("floor") {
-        floor::print(folder.path())?;
-    }
-    if is_selected("watch") {
-        println!("hivemind\n{}", run(Command::new(&regions).arg("watch"))?);
-        println!("etcd\n{}", etcd::watch_etcd(&leader).await?);
-    }
-    if is_selected("fill") {
-        println!("hivemind\n{}", run(Command::new(&regions).arg("fill"))?);
-        if let Some(folder) = &released {
-            println!("released\n{}", run(Command::new(&regions).arg("fill").env("HIVEMIND_PROGRAMS", folder))?);
+    if options.has_row("fill") {
+        print_row_of_regions(&options, "fill")?;
+        if let Some(Etcd { servers, folder, .. }) = peers.etcd {
+            println!("etcd\n{}", etcd::fill_etcd(servers, &etcd::find_etcd_leader().await?, folder.path()).await?);
         }
-        println!("etcd\n{}", etcd::fill_etcd(etcd, &leader, folder.path()).await?);
+    }
+    ensure!(failed == 0, "{failed} requests of the row `arrivals` have failed");
+    Ok(())
+}
+
+fn print_row_of_regions(options: &Options, row: &str) -> Result<()> {
+    let mut command = Command::new(options.regions()?);
+    println!("hivemind\n{}", run(command.arg(row))?);
+    if let Some(folder) = &options.released {
+        println!("released\n{}", run(command.env("HIVEMIND_PROGRAMS", folder))?);
     }
     Ok(())
 }
 
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[(values.len() - 1) / 2].midpoint(values[values.len() / 2])
+}
+
 fn run(command: &mut Command) -> Result<String> {
-    let output = command.output()?;
+    let output = command.output().with_context(|| format!("cannot start {command:?}"))?;
     ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
 }
@@ -210,6 +259,6 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     Ok(Reading { p50_ms, p99_ms, ..reading })
 }
 
-async fn warm_up<F: Future<Output = Result<()>>>(write: impl Fn(u64) -> F) -> Result<()> {
-    futures_util::stream::iter((0..WARM_UP_WRITES).map(Ok)).try_for_each_concurrent(256, write).await
+async fn warm_up<F: Future<Output = Result<()>>>(writes: u64, write: impl Fn(u64) -> F) -> Result<()> {
+    futures_util::stream::iter((0..writes).map(Ok)).try_for_each_concurrent(256, write).await
 }

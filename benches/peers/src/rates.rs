@@ -1,42 +1,28 @@
 //! Lets the systems take turns in each row, and prints their rates.
 
-use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::Reading;
 use crate::etcd::Etcd;
 use crate::jetstream::JetStream;
+use crate::options::{Options, RATE_ROWS};
 use crate::regions::Regions;
+use crate::{PAUSE, Peers, Reading, median};
 
-pub(crate) const ROWS: [&str; 9] = ["put", "http-put", "hosts", "append", "batch", "consume", "mixed", "keyed-put", "get"];
-/// A system has this time after its turn to finish its work in the background.
-const PAUSE: Duration = Duration::from_millis(500);
-
-pub(crate) struct Plan {
-    pub(crate) rows: Vec<&'static str>,
-    pub(crate) in_flight: Vec<usize>,
-    pub(crate) rounds: u64,
-    pub(crate) duration: Duration,
-}
-
-impl Plan {
-    fn levels(&self, row: &str) -> &[usize] {
-        match row {
-            "consume" | "mixed" => &[1],
-            "batch" => &[4],
-            "hosts" | "http-put" | "keyed-put" => &[64],
-            _ => &self.in_flight,
-        }
+fn levels<'a>(options: &'a Options, row: &str) -> &'a [usize] {
+    match row {
+        "consume" | "mixed" => &[1],
+        "batch" => &[4],
+        "hosts" | "http-put" | "keyed-put" => &[64],
+        _ => &options.in_flight,
     }
 }
 
 enum System<'a> {
     Regions(Regions),
-    Etcd(Etcd<'a>),
-    JetStream(Box<JetStream>),
+    Etcd(&'a mut Etcd),
+    JetStream(&'a mut JetStream),
 }
 
 impl System<'_> {
@@ -49,25 +35,21 @@ impl System<'_> {
     }
 }
 
-/// `regions` is that program, and `released` the folder with the programs of an earlier version.
-pub(crate) async fn compare(plan: &Plan, regions: &Path, released: Option<&str>, etcd: Etcd<'_>) -> Result<()> {
-    let mut systems = vec![
-        ("hivemind", System::Regions(Regions::start(&mut Command::new(regions), plan.duration)?)),
-        ("etcd", System::Etcd(etcd)),
-        ("JetStream, synced", System::JetStream(JetStream::start(true).await?.into())),
-        ("JetStream", System::JetStream(JetStream::start(false).await?.into())),
-    ];
-    if let Some(folder) = released {
-        systems.push(("released", System::Regions(Regions::start(Command::new(regions).env("HIVEMIND_PROGRAMS", folder), plan.duration)?)));
+pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<()> {
+    let mut systems = vec![("hivemind", System::Regions(Regions::start(options, &options.programs)?))];
+    systems.extend(peers.etcd.as_mut().map(|etcd| ("etcd", System::Etcd(etcd))));
+    systems.extend(peers.jetstreams.iter_mut().map(|jetstream| (jetstream.name(), System::JetStream(jetstream))));
+    if let Some(folder) = &options.released {
+        systems.push(("released", System::Regions(Regions::start(options, folder)?)));
     }
     let titles = ["per second", "ratio", "p50, ms", "p99, ms", "server µs", "client µs", "memory, MB"];
     println!("{:<15} {:<18}{}", "row, in flight", "system", titles.map(|title| format!("{title:>11}")).concat());
-    for row in &plan.rows {
-        for &in_flight in plan.levels(row) {
+    for row in RATE_ROWS.into_iter().filter(|row| options.has_row(row)) {
+        for &in_flight in levels(options, row) {
             let mut readings = vec![Vec::new(); systems.len()];
-            for _ in 0..plan.rounds {
+            for _ in 0..options.rounds {
                 for ((_, system), readings) in systems.iter_mut().zip(&mut readings) {
-                    if let Some(reading) = system.measure(row, in_flight, plan.duration).await? {
+                    if let Some(reading) = system.measure(row, in_flight, options.duration).await? {
                         readings.push(reading);
                         tokio::time::sleep(PAUSE).await;
                     }
@@ -79,12 +61,6 @@ pub(crate) async fn compare(plan: &Plan, regions: &Path, released: Option<&str>,
         }
     }
     Ok(())
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[(values.len() - 1) / 2].midpoint(values[values.len() / 2])
 }
 
 /// The medians of the rounds. A ratio divides hivemind's rate by this system's rate in the same round.

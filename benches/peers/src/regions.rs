@@ -1,13 +1,14 @@
 //! The rows of hivemind, which the program `regions` measures.
 
 use std::io::{BufRead as _, BufReader, Lines, Write as _};
+use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
-use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use serde_json::{Map, Value};
 
 use crate::Reading;
+use crate::options::Options;
 
 pub(crate) struct Regions {
     process: Child,
@@ -15,8 +16,10 @@ pub(crate) struct Regions {
 }
 
 impl Regions {
-    pub(crate) fn start(command: &mut Command, duration: Duration) -> Result<Self> {
-        command.args(["--turns", "--seconds", &duration.as_secs().to_string()]);
+    pub(crate) fn start(options: &Options, programs: &Path) -> Result<Self> {
+        let mut command = Command::new(options.regions()?);
+        command.env("HIVEMIND_PROGRAMS", programs);
+        command.args(["--turns", "--seconds", &options.duration.as_secs().to_string(), "--warm-up", &options.warm_up.to_string()]);
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let output = BufReader::new(process.stdout.take().context("no pipe")?).lines();
         Ok(Regions { process, output })
