@@ -95,8 +95,8 @@ impl FlapDetector {
             self.note_outage(identity, name, now);
         }
         for entry in &mut services.entries {
-            entry.is_flapping =
-                identities(entry).iter().filter_map(|identity| self.histories.get(identity)).any(|history| now < history.held_until());
+            entry.is_flapping = !self.histories.is_empty()
+                && identities(entry).iter().filter_map(|identity| self.histories.get(identity)).any(|history| now < history.held_until());
         }
         self.next_release = self.histories.values().map(History::held_until).filter(|end| now < *end).min();
     }

@@ -95,6 +95,31 @@ fn by_key(entries: &[ServiceEntry]) -> BTreeMap<ServiceKey, &ServiceEntry> {
     entries.iter().map(|entry| (entry.key(), entry)).collect()
 }
 
+/// The checks of some services, by their kind.
+struct Definitions<'a> {
+    /// The probes that should run.
+    wanted: BTreeMap<&'a CheckKey, ProbeTask>,
+    /// The checks that wait for reports.
+    waiting: BTreeMap<&'a CheckKey, &'a CheckSpec>,
+}
+
+impl<'a> Definitions<'a> {
+    fn of(services: &'a ServiceDefinitions) -> Self {
+        let entries = by_key(&services.entries);
+        let mut wanted = BTreeMap::new();
+        let mut waiting = BTreeMap::new();
+        for (key, check) in &services.checks {
+            if check.probe == Probe::Report {
+                waiting.insert(key, check);
+            } else {
+                let service = key.service.as_ref().and_then(|service| entries.get(service));
+                wanted.insert(key, ProbeTask::new(check, service.map(|entry| ServiceSelector::from(*entry))));
+            }
+        }
+        Definitions { wanted, waiting }
+    }
+}
+
 impl HealthChecks {
     pub(crate) fn new(problems: ProblemSources) -> Self {
         let (latest, changes) = watch::channel(Results::new());
@@ -117,17 +142,8 @@ impl HealthChecks {
 
     /// Replaces the checks. Unchanged checks keep their results.
     pub(crate) fn set(&mut self, services: &ServiceDefinitions, reports: &Reports) {
-        let entries = by_key(&services.entries);
-        let mut wanted = BTreeMap::new();
-        let mut waiting = BTreeMap::new();
-        for (key, check) in &services.checks {
-            if check.probe == Probe::Report {
-                waiting.insert(key, check);
-            } else {
-                let service = key.service.as_ref().and_then(|service| entries.get(service));
-                wanted.insert(key, ProbeTask::new(check, service.map(|entry| ServiceSelector::from(*entry))));
-            }
-        }
+        let definitions = Definitions::of(services);
+        let Definitions { wanted, waiting } = &definitions;
         self.probes.retain(|key, running| wanted.get(key) == Some(&running.task));
         self.awaited.retain(|key, _| wanted.contains_key(key) || waiting.contains_key(key));
         let stays = |key: &CheckKey| self.probes.contains_key(key) || waiting.contains_key(key);
@@ -135,6 +151,15 @@ impl HealthChecks {
         self.accepted.retain(|key, _| stays(key));
         self.failures.retain(|key, _| stays(key));
         self.expiries.clear();
+        self.start(definitions, reports);
+    }
+
+    /// Like [`set`](Self::set) with the present services and these new ones.
+    pub(crate) fn add(&mut self, services: &ServiceDefinitions, reports: &Reports) {
+        self.start(Definitions::of(services), reports);
+    }
+
+    fn start(&mut self, Definitions { wanted, waiting }: Definitions<'_>, reports: &Reports) {
         for (key, check) in waiting {
             self.set_report(key, check, reports.get(key));
         }

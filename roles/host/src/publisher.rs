@@ -252,13 +252,21 @@ fn loopback_problem(host: &HostFile) -> Option<String> {
     Some(format!("the host files publish the address {address}, at which other hosts reach only themselves; change `addresses`"))
 }
 
+/// Two lists without what both begin and end with. After most changes, one entry is left.
+fn without_equal_ends<'a, T: PartialEq>(one: &'a [T], other: &'a [T]) -> (&'a [T], &'a [T]) {
+    let start = one.iter().zip(other).take_while(|(one, other)| one == other).count();
+    let end = one[start..].iter().rev().zip(other[start..].iter().rev()).take_while(|(one, other)| one == other).count();
+    (&one[start..one.len() - end], &other[start..other.len() - end])
+}
+
 /// Logs each service whose health checks have another result than before.
 fn log_health(before: &HostServices, now: &HostServices) {
     let health_of = |entry: &ServiceEntry| Health::worst(entry.checks.values());
     let has_result = |entry: &&ServiceEntry| !entry.awaits_check;
+    let (before, now) = without_equal_ends(&before.entries, &now.entries);
     let before: BTreeMap<_, _> =
-        before.entries.iter().filter(has_result).filter_map(|entry| Some((entry.key(), health_of(entry)?.status))).collect();
-    for entry in now.entries.iter().filter(has_result) {
+        before.iter().filter(has_result).filter_map(|entry| Some((entry.key(), health_of(entry)?.status))).collect();
+    for entry in now.iter().filter(has_result) {
         let Some(Health { status, output }) = health_of(entry) else { continue };
         let service = ServiceSelector::from(entry);
         match status {

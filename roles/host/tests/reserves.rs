@@ -55,3 +55,25 @@ async fn other_callers_and_host_files_each_have_a_reserve_once_all_readers_accep
     until_published(&mut host, 1057).await;
     host.stop().await;
 }
+
+#[tokio::test]
+async fn additions_are_stored_and_limited_like_any_other_change() {
+    let root = folder(&[]);
+    let stored = || fs::read_to_string(root.path().join("var/host-instances.json")).unwrap();
+    let mut host = Host::start(root.path()).await;
+    register(&host, 1, 2..1_021, 80).await.unwrap();
+    register(&host, 1, 1..2, 80).await.unwrap();
+    fs::write(root.path().join("hosts.d/db.toml"), "[[service]]\nname = 'db'\nport = 1\n").unwrap();
+    until_published(&mut host, 1_021).await;
+    for id in [0, 1_021, 9_000] {
+        register(&host, 1, id..id + 1, 80).await.unwrap();
+    }
+    assert!(matches!(register(&host, 1, 9_001..9_002, 80).await, Err(Conflict(_))));
+
+    let after_additions = stored();
+    for port in [81, 80] {
+        register(&host, 1, 0..1, port).await.unwrap();
+        assert_eq!(stored() == after_additions, port == 80);
+    }
+    host.stop().await;
+}

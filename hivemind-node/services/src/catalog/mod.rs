@@ -48,7 +48,7 @@ pub struct Catalog {
 }
 
 /// The keys of the instances of one host.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq, Eq)]
 struct HostKeys {
     /// Those in `ranks`.
     ranked: Vec<String>,
@@ -250,6 +250,11 @@ impl Catalog {
                 self.listed.remove(key);
             }
         }
+    }
+
+    /// The number of instances on the largest host that has got or lost some since an `earlier` version.
+    pub(crate) fn largest_changed_host(&self, earlier: &Catalog) -> usize {
+        differences(&earlier.keys, &self.keys).into_iter().filter_map(|(_, _, keys)| Some(keys?.ranked.len())).max().unwrap_or(0)
     }
 
     /// The services of which clients get an instance on a silent host, if only at the DNS name of a tag.

@@ -10,6 +10,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
 use hivemind_runtime::internal::disk_budget;
+use hivemind_sections::limits::MAX_INSTANCES;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -21,6 +22,9 @@ use crate::catalog::{SharedCatalog, differences, has_all_configs};
 
 /// The minimum time between two looks at the view, and between two writes to the file.
 const PAUSE: Duration = Duration::from_millis(50);
+
+/// A look converts all instances of a changed host. This further pause for each lets one look cover a series of registrations.
+const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(500);
 
 /// How often a voter looks at the problems of the cluster, and how often a failed write is repeated.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -82,7 +86,9 @@ async fn follow_instances(mut node: NodeHandle, catalog: &SharedCatalog, history
                 history.add(now, Fact::InstanceChanged { old, new });
             }
         }
+        let instances = current.largest_changed_host(&known).min(MAX_INSTANCES);
         known = current;
+        sleep(PAUSE_PER_INSTANCE * u32::try_from(instances).expect("the limit is small")).await;
     }
 }
 

@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 
 use hivemind_sections::ServiceRequestError::{self, Conflict, Forbidden, Invalid, NotFound};
 use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, RolloutStage, ServiceEntry, ServiceKey, Target};
+use hivemind_sections::internal::ServicesSize;
 use hivemind_sections::limits::short_line;
 use hivemind_sections::{DEFAULT_WEIGHT, Health, HealthStatus, ServiceSelector};
 use hivemind_types::ids::NodeName;
@@ -42,6 +43,10 @@ enum Source {
 #[derive(Default)]
 pub(super) struct Effects {
     pub(super) registrations: Registrations,
+    /// The instances with an id and the checks that it puts there, whether they are new or not.
+    pub(super) put: ServiceDefinitions,
+    /// The services are at most this large afterwards. Only known for an [addition](Self::addition_to).
+    pub(super) size_bound: Option<ServicesSize>,
     pub(super) edits: Edits,
     /// The new report of each check. `None`: it starts without one.
     pub(super) reports: Vec<(CheckKey, CheckSpec, Option<Health>)>,
@@ -57,6 +62,21 @@ pub(super) struct Effects {
     pub(super) has_new_options: bool,
     pub(super) concerned: Vec<ServiceSelector>,
     pub(super) warnings: Vec<String>,
+}
+
+impl Effects {
+    /// The new instances with their checks, if nothing else changes. The host then measures, encodes and starts only these.
+    pub(super) fn addition_to(&self, before: &Registrations) -> Option<&ServiceDefinitions> {
+        let Registrations { with_id, drains, registry_drains, rollout_drains } = &self.registrations;
+        // Any replacement or removal would leave fewer.
+        let are_all_new = with_id.entries.len() == before.with_id.entries.len() + self.put.entries.len()
+            && with_id.checks.len() == before.with_id.checks.len() + self.put.checks.len();
+        let keys: BTreeSet<_> = self.put.entries.iter().map(|entry| Some(entry.key())).collect();
+        let has_only_own_checks = self.put.checks.iter().all(|(check, _)| keys.contains(&check.service));
+        let has_same_drains = *drains == before.drains && *registry_drains == before.registry_drains && *rollout_drains == before.rollout_drains;
+        let spares_files = self.edits.is_empty() && self.not_in_files.is_empty();
+        (are_all_new && has_only_own_checks && has_same_drains && spares_files).then_some(&self.put)
+    }
 }
 
 pub(super) struct Draft<'a> {
@@ -233,6 +253,7 @@ impl Draft<'_> {
         entry.registration = None;
         self.effects.grows = true;
         self.effects.concerned.push((&entry).into());
+        self.effects.put.entries.push(entry.clone());
         self.effects.registrations.put(entry);
         Ok(())
     }
@@ -409,6 +430,7 @@ impl Draft<'_> {
             self.effects.reports.push((key.clone(), check.clone(), first));
         }
         self.effects.grows = true;
+        self.effects.put.checks.push((key.clone(), check.clone()));
         self.effects.registrations.put_check(key, check);
         Ok(())
     }

@@ -55,6 +55,8 @@ pub(crate) struct OwnServices {
     /// The services of the host files. `None` while these have never been valid.
     in_files: Option<Arc<ServiceDefinitions>>,
     registrations: Registrations,
+    /// All services are at most this large. `None` after a change other than an addition.
+    size_bound: Option<ServicesSize>,
     reports: Reports,
     /// The time of each report in the store.
     saved_reports: BTreeMap<CheckKey, Instant>,
@@ -81,6 +83,7 @@ impl OwnServices {
             host_resume_keeps_reports: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
+            size_bound: None,
             registrations,
             reports,
             saved_reports: BTreeMap::new(),
@@ -175,6 +178,7 @@ impl OwnServices {
         let limit = if self.has_reserves { ServicesSize::FOR_HOST_FILES } else { ServicesSize::LIMIT };
         check_services(&host.services.and(&self.registrations.with_id).without_results(), limit)?;
         self.store.save_last_valid(host).await;
+        self.size_bound = None;
         self.in_files = Some(Arc::new(host.services.clone()));
         if self.update_checks() {
             self.save_reports().await;
@@ -213,7 +217,7 @@ impl OwnServices {
             return Ok(response);
         }
         let mut effects = self.draft(request, watch).await?;
-        let tables = self.check_effects(request, &effects, watch).await?;
+        let tables = self.check_effects(request, &mut effects, watch).await?;
         response.concerned = std::mem::take(&mut effects.concerned);
         response.warnings = std::mem::take(&mut effects.warnings);
         response.warnings.extend(self.store.damage.clone());
@@ -255,6 +259,9 @@ impl OwnServices {
                 return Err(Conflict(format!("`{key}` is defined at {location}; change or remove it there")));
             }
         }
+        // That is their order in the registrations.
+        draft.effects.put.entries.sort_by(|one, other| one.id.cmp(&other.id));
+        draft.effects.put.checks.sort_by(|(one, _), (other, _)| one.id.cmp(&other.id));
         applied.map(|()| draft.effects)
     }
 
@@ -262,7 +269,7 @@ impl OwnServices {
     async fn check_effects(
         &self,
         request: &ChangeRequest,
-        effects: &Effects,
+        effects: &mut Effects,
         watch: &mut FolderWatch,
     ) -> Result<Option<ServiceTables>, ServiceRequestError> {
         let mut tables = None;
@@ -275,6 +282,14 @@ impl OwnServices {
         let next = &effects.registrations;
         // Programs often repeat their registrations.
         if !effects.grows || (tables.is_none() && *next == self.registrations) {
+            return Ok(tables);
+        }
+        let added = effects.addition_to(&self.registrations).map(|added| size_of_services(&next.with_drains(added.without_results())));
+        if let (Some(present), Some(added)) = (self.size_bound, added)
+            && present.bound_with(added).check(ServicesSize::LIMIT).is_ok()
+            && !request.needs_released_format
+        {
+            effects.size_bound = Some(present.bound_with(added));
             return Ok(tables);
         }
         let in_files = merged.or_else(|| self.in_files.clone()).unwrap_or_default();
@@ -291,6 +306,9 @@ impl OwnServices {
             return Err(Conflict(format!(
                 "a service with these options, or so many services, need the feature {SERVICES_2}; see `hivemind features list`"
             )));
+        }
+        if added.is_some() {
+            effects.size_bound = Some(size_of_services(&services));
         }
         Ok(tables)
     }
@@ -343,7 +361,9 @@ impl OwnServices {
     }
 
     /// Stores the effects, and then makes them visible.
-    async fn commit(&mut self, Effects { registrations, reports, .. }: Effects) -> Result<(), ServiceRequestError> {
+    async fn commit(&mut self, effects: Effects) -> Result<(), ServiceRequestError> {
+        let addition = effects.addition_to(&self.registrations).cloned();
+        let Effects { registrations, reports, size_bound, .. } = effects;
         let now = Instant::now();
         let add_reports = |all: &mut Reports| {
             for (key, _, health) in &reports {
@@ -360,7 +380,7 @@ impl OwnServices {
             let mut next = self.reports.clone();
             add_reports(&mut next);
             match has_new_instances {
-                true => self.store.save(&registrations, &next).await?,
+                true => self.store.save(&registrations, addition.as_ref(), &next).await?,
                 false => self.store.save_reports(&registrations, &next).await?,
             }
             self.reports = next;
@@ -376,7 +396,12 @@ impl OwnServices {
         }
         if has_new_instances {
             self.registrations = registrations;
-            self.must_save_reports |= self.update_checks();
+            self.size_bound = size_bound;
+            self.has_changed = true;
+            match addition {
+                Some(added) => self.checks.add(&added, &self.reports),
+                None => self.must_save_reports |= self.update_checks(),
+            }
         }
         Ok(())
     }

@@ -13,7 +13,8 @@ use hivemind_sections::internal::{ServicesSize, check_services};
 use hivemind_sections::{CheckDefinition, Health, Instance, RouteOptions, ServiceRequestError};
 use hivemind_types::ids::Digest256;
 use hivemind_types::keys::hash;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::value::{RawValue, to_raw_value};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
@@ -31,12 +32,12 @@ const STATE_FILE: &str = "host-state.toml";
 /// The content of the host files when they were last valid.
 const LAST_VALID_FILE: &str = "host-last-valid.json";
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Deserialize)]
 struct InstancesFile {
     instances: BTreeMap<String, Instance>,
     checks: BTreeMap<String, CheckDefinition>,
     /// Missing if the other fields say all. 0.1.1 ignores it. See [`has_only_released_options`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     model: Option<ServiceDefinitions>,
 }
 
@@ -55,6 +56,65 @@ impl InstancesFile {
         let entries = self.instances.iter().map(|(id, instance)| Instance { drain: None, ..instance.clone() }.to_entry(id));
         let checks = self.checks.iter().map(|(id, check)| (CheckKey::with_id(id.clone(), &check.instance), check.clone().into()));
         ServiceDefinitions { entries: entries.collect(), checks: checks.collect() }
+    }
+}
+
+/// The JSON of instances or checks, by their ids.
+type Encoded = BTreeMap<String, Box<RawValue>>;
+
+/// Writes an [`InstancesFile`]. It keeps each part encoded, so that an addition encodes only the new ones.
+#[derive(Default, Serialize)]
+struct EncodedInstances {
+    instances: Encoded,
+    checks: Encoded,
+    #[serde(skip_serializing_if = "EncodedModel::is_redundant")]
+    model: EncodedModel,
+}
+
+#[derive(Default, Serialize)]
+struct EncodedModel {
+    #[serde(serialize_with = "as_list")]
+    entries: Encoded,
+    #[serde(serialize_with = "as_list")]
+    checks: Encoded,
+    #[serde(skip)]
+    is_needed: bool,
+}
+
+impl EncodedModel {
+    fn is_redundant(&self) -> bool {
+        !self.is_needed
+    }
+}
+
+fn as_list<S: Serializer>(parts: &Encoded, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(parts.values())
+}
+
+fn encode_part(part: &impl Serialize) -> Box<RawValue> {
+    to_raw_value(part).expect("services consist of strings, numbers and lists")
+}
+
+impl EncodedInstances {
+    fn new(registrations: &Registrations) -> Self {
+        EncodedInstances::default().and(&registrations.with_id, &registrations.drains)
+    }
+
+    fn and(mut self, added: &ServiceDefinitions, drains: &BTreeMap<ServiceKey, String>) -> Self {
+        let file = InstancesFile::new(added);
+        for (id, mut instance) in file.instances {
+            instance.drain = drains.get(&ServiceKey::Id(id.clone())).cloned();
+            self.instances.insert(id, encode_part(&instance));
+        }
+        self.checks.extend(file.checks.into_iter().map(|(id, check)| (id, encode_part(&check))));
+        self.model.entries.extend(added.entries.iter().map(|entry| (entry.key().to_string(), encode_part(entry))));
+        self.model.checks.extend(added.checks.iter().map(|check| (check.0.id.clone(), encode_part(check))));
+        self.model.is_needed |= file.model.is_some();
+        self
+    }
+
+    fn file(&self) -> (&'static str, Vec<u8>) {
+        (INSTANCES_FILE, serde_json::to_vec_pretty(self).expect("all parts are JSON"))
     }
 }
 
@@ -171,6 +231,8 @@ pub(super) struct Store {
     folder: Option<PathBuf>,
     /// The hash of what each file says. A file is written only if that changes.
     written: BTreeMap<&'static str, Digest256>,
+    /// The registrations of the last [`save`](Self::save), if that has succeeded.
+    encoded: Option<EncodedInstances>,
     /// Why [`INSTANCES_FILE`] cannot be read. The operator can still repair it, so its instances must not change.
     pub(super) damage: Option<String>,
     /// The problem if [`STATE_FILE`] was damaged at the start, until an operator drains or resumes a service.
@@ -215,7 +277,7 @@ impl Store {
         for (key, _) in &registrations.with_id.checks {
             reports.extend(of_registered.reports.remove(&registered_check_text(key)).map(|report| (key.clone(), report.into_report())));
         }
-        let files = state_files(&registrations, &reports).into_iter().chain([instances_file(&registrations)]);
+        let files = state_files(&registrations, &reports).into_iter().chain([EncodedInstances::new(&registrations).file()]);
         store.written = files.map(|(name, bytes)| (name, hash(&[&bytes]))).collect();
         (store, registrations, reports)
     }
@@ -231,9 +293,21 @@ impl Store {
         })
     }
 
-    pub(super) async fn save(&mut self, registrations: &Registrations, reports: &Reports) -> Result<(), ServiceRequestError> {
-        self.replace(instances_file(registrations)).await?;
-        self.save_reports(registrations, reports).await
+    /// `addition` has the new instances, if nothing else has changed since the last call.
+    pub(super) async fn save(
+        &mut self,
+        registrations: &Registrations,
+        addition: Option<&ServiceDefinitions>,
+        reports: &Reports,
+    ) -> Result<(), ServiceRequestError> {
+        let encoded = match (self.encoded.take(), addition) {
+            (Some(encoded), Some(added)) => encoded.and(added, &registrations.drains),
+            _ => EncodedInstances::new(registrations),
+        };
+        self.replace(encoded.file()).await?;
+        self.save_reports(registrations, reports).await?;
+        self.encoded = Some(encoded);
+        Ok(())
     }
 
     /// Like [`save`](Self::save), if the instances with an id have not changed.
@@ -279,14 +353,6 @@ impl Store {
         self.written.insert(name, digest);
         Ok(())
     }
-}
-
-fn instances_file(registrations: &Registrations) -> (&'static str, Vec<u8>) {
-    let mut file = InstancesFile::new(&registrations.with_id);
-    for (id, instance) in &mut file.instances {
-        instance.drain = registrations.drains.get(&ServiceKey::Id(id.clone())).cloned();
-    }
-    (INSTANCES_FILE, serde_json::to_vec_pretty(&file).expect("services consist of strings, numbers and lists"))
 }
 
 fn state_files(registrations: &Registrations, reports: &Reports) -> [(&'static str, Vec<u8>); 2] {

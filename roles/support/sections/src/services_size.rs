@@ -55,6 +55,12 @@ impl ServicesSize {
         self.combine(other, usize::max)
     }
 
+    /// The most that these services have together with `added` ones. The new text counts as if it could not be compressed.
+    #[must_use]
+    pub fn bound_with(self, added: Self) -> Self {
+        self.combine(ServicesSize { compressed: added.text, ..added }, usize::saturating_add)
+    }
+
     /// Whether this is more than half of [`LIMIT`](Self::LIMIT) in any measure.
     pub fn is_most_of_limit(self) -> bool {
         self.combine(self, usize::saturating_add).check(Self::LIMIT).is_err()
