@@ -150,7 +150,7 @@ pub(super) struct ReplicaStatus {
     pub(super) state_bytes: usize,
     /// `None` on the leader.
     pub(super) leader_heard_at: Option<Time>,
-    /// The last tick of a replica that runs a program. While it ticks, a late answer is no sign of a fault.
+    /// The last tick of a replica that runs a program. While it ticks, a late answer is not a sign of a fault.
     pub(super) program_ticked_at: Option<Time>,
     /// The number of applied commands. `None` without a copy of the data, like the next three fields.
     pub(super) position: Option<Index>,

@@ -14,7 +14,7 @@
 //! - Only digests of the same entries and of the same version are compared.
 //! - The digest of the leader counts like any other.
 //! - A voter takes a verdict only about the copy that it still has.
-//! - The choice of an operator counts only while the verdicts are like the one that the operator has seen.
+//! - The choice of an operator counts only while the verdicts are like the verdict that the operator has seen.
 //! - Nothing here is stored. After a start, a repair or a snapshot, a voter asks for a round until it has a verdict. That also makes up for
 //!   lost messages and lost leaders.
 //! - A panic ends the comparisons on this node, and the group continues.

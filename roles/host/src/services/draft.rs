@@ -73,7 +73,8 @@ impl Effects {
             && with_id.checks.len() == before.with_id.checks.len() + self.put.checks.len();
         let keys: BTreeSet<_> = self.put.entries.iter().map(|entry| Some(entry.key())).collect();
         let has_only_own_checks = self.put.checks.iter().all(|(check, _)| keys.contains(&check.service));
-        let has_same_drains = *drains == before.drains && *registry_drains == before.registry_drains && *rollout_drains == before.rollout_drains;
+        let has_same_drains =
+            *drains == before.drains && *registry_drains == before.registry_drains && *rollout_drains == before.rollout_drains;
         let spares_files = self.edits.is_empty() && self.not_in_files.is_empty();
         (are_all_new && has_only_own_checks && has_same_drains && spares_files).then_some(&self.put)
     }

@@ -148,7 +148,7 @@ fn label_of(group: &VoterGroup) -> &str {
 }
 
 fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
-    // A new group has no quorum to lose. One that waits after a recovery has data, so that is an outage.
+    // A new group has no quorum to lose. A group that waits after a recovery has data, so that is an outage.
     let new = view.cluster_state.regions().values().filter(|region| !region.has_started && region.recovered_from.is_none());
     let waiting: Vec<&str> = new.map(|region| region.name.as_str()).collect();
     let started: Vec<&VoterGroup> = figures.groups.iter().filter(|group| !waiting.contains(&label_of(group))).collect();
