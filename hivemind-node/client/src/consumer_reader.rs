@@ -182,7 +182,7 @@ impl ConsumerReader {
 
     /// Waits until there are records for a reader, but not for long. Returns whether there are any. Cancel safe.
     ///
-    /// A record wakes all readers that wait with this method, but only one of those that wait with [`ConsumerReader::next`].
+    /// A record wakes all readers that wait with this method, but only one reader that waits with [`ConsumerReader::next`].
     pub async fn ready(&mut self) -> Result<bool, ClientError> {
         self.ready_with_next().await.map(|(has_records, _)| has_records)
     }
@@ -248,7 +248,7 @@ impl ConsumerReader {
     }
 }
 
-/// The place of a reader among those that wait for the records of its consumer, through a node.
+/// The place of a reader in the line for the records of its consumer, through a node.
 #[derive(Debug)]
 pub struct ReaderTurns(Waiter);
 

@@ -43,8 +43,8 @@ impl Waiter {
         Waiter { client: client.clone(), wanted, id, ticket, is_in_line: false }
     }
 
-    /// Whether its turn has come. It can `wait` for that, but not for long. If its attempt fails, it asks again from the same place.
-    /// Cancel safe.
+    /// Whether its turn has come. It can `wait` for that, but not for long.
+    /// If its attempt fails, it asks again from the same place. Cancel safe.
     ///
     /// # Errors
     /// [`ClientError::Unsupported`] unless the client [has lines](has_lines), or the error of the query.

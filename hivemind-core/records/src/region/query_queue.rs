@@ -21,7 +21,7 @@ pub const ANSWER_BUDGET: usize = 4 << 20;
 /// The maximum size of an encoded query.
 const MAX_QUERY_BYTES: usize = 64 << 10;
 
-/// `None` if the data is not that of a region. Only regions have lines.
+/// `None` if the data does not belong to a region. Only regions have lines.
 fn in_region<'a, D: ReplicatedData>(from: &Answering<'a, D>) -> Option<Answering<'a, RegionData>> {
     let region = from.data.file_backed()?.region()?;
     Some(Answering { data: &region.data, rules: from.rules, node: from.node, now: from.now })

@@ -34,6 +34,6 @@ impl Ticket {
 pub struct Turn {
     /// Whether the waiter should try now. That reserves nothing. Otherwise it asks again.
     pub has_come: bool,
-    /// Its place.
+    /// The place of the waiter, for its next query.
     pub ticket: Ticket,
 }
