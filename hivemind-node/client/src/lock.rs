@@ -186,6 +186,10 @@ impl LockRequest {
         let remaining = || self.wait.saturating_sub(start.elapsed());
         let may_hold = |doubt: Option<Instant>| doubt.is_some_and(|time| time.elapsed() < self.ttl);
         while !stop.is_requested() {
+            // The lock is free if the earlier contenders have gone. A short wait must not do worse than none, so it ends with an attempt.
+            if !self.wait.is_zero() && remaining().is_zero() {
+                place = None;
+            }
             match attempt(&contender, place.as_mut(), stop, remaining).await {
                 Ok(Some(lock)) => return Ok(Some(lock)),
                 Ok(None) => {}
@@ -226,12 +230,13 @@ async fn attempt(
     stop: &Stop,
     remaining: impl Fn() -> Duration,
 ) -> Result<Option<Lock>, ClientError> {
+    let limit = remaining().min(POLL);
     let standing = match place {
-        Some(place) => stop.interrupting(place.wait(remaining().min(POLL))).await.transpose()?,
+        Some(place) => stop.interrupting(place.wait(limit)).await.transpose()?,
         None => Some(Standing::Outside),
     };
     match standing {
-        Some(Standing::Behind) if remaining().is_zero() => {
+        Some(Standing::Behind) if limit.is_zero() => {
             let holder = holder(contender).await?.map_or_else(|| "an earlier contender".to_owned(), |(holder, _)| holder);
             return Err(ClientError::LockHeld { name: contender.name.to_string(), holder });
         }

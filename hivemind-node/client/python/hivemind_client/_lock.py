@@ -128,7 +128,7 @@ class Lease:
                     raise
                 remaining = until - time.monotonic()
                 if remaining <= 0:
-                    raise self._held_error() from error
+                    raise LockHeld(f"another program has the lock {self.contender.name}", "conflict") from error
                 other_token = error.revision
             # With the token 0, the own lease has just ended, and the request would wait for the next one.
             if other_token and not is_in_line:
@@ -137,11 +137,8 @@ class Lease:
         raise closed_error()
 
     async def _wait_for_turn(self, until: float) -> bool:
-        """Returns false if there is no time to wait, or the node offers no line."""
-        remaining = until - time.monotonic()
-        if remaining <= 0:
-            return False
-        while remaining > 0:
+        """Returns false if the time is over, or the node offers no line."""
+        while (remaining := until - time.monotonic()) > 0:
             # The first request only gets a ticket, with which the place outlasts a node.
             wait = 0 if self._ticket is None else min(WAIT, remaining)
             try:
@@ -154,11 +151,7 @@ class Lease:
             self._ticket = turn["ticket"]
             if turn["has_come"]:
                 return True
-            remaining = until - time.monotonic()
-        raise self._held_error()
-
-    def _held_error(self) -> LockHeld:
-        return LockHeld(f"another program has the lock {self.contender.name}", "conflict")
+        return False
 
     async def _take(self) -> None:
         self._asked_at = _now()

@@ -1,16 +1,39 @@
 //! Acquires a lease for one request. A request that may wait stands in the line for the lease, and writes only in its turn.
 
+use std::sync::Arc;
+
 use hivemind_api::internal::LockName;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::EntryName;
 use hivemind_client::internal::{Query, Waiter, Wanted, has_lines};
-use hivemind_client::{ClientError, routes};
+use hivemind_client::routes;
 use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
-use super::{RegistryAccess, holder, not_written};
+use super::{RegistryAccess, holder, none_without_table, not_written};
 use crate::api_error::ApiError;
 use crate::kept_places::KeptPlace;
-use crate::routes::records::{RegionAccess, Waiting, api_error, bad_path};
+use crate::routes::records::{RegionAccess, Waiting, bad_path};
+
+fn lease_filter(service: &LockName) -> Result<SubjectFilter, ApiError> {
+    SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)
+}
+
+/// A lease or its absence, as of a revision.
+#[derive(Default)]
+pub(super) struct CurrentLease {
+    record: Option<Arc<Record>>,
+    through: Revision,
+}
+
+impl RegistryAccess<'_> {
+    /// Reads a lease with a quorum, never from the copy of this host.
+    pub(super) async fn current_lease(&self, service: &LockName) -> Result<CurrentLease, ApiError> {
+        let query =
+            Query::Newest { stream: self.table.clone(), filter: lease_filter(service)?, prefix: String::new(), after: None, limit: 1 };
+        let found = none_without_table(RegionAccess::new(self.request).records(&query).await)?;
+        Ok(found.map(|mut found| CurrentLease { record: found.records.pop(), through: found.through }).unwrap_or_default())
+    }
+}
 
 /// A client that wants a lease.
 pub(super) struct Contender<'a> {
@@ -50,33 +73,35 @@ impl Contender<'_> {
 
     async fn attempt_in_turn(&self, waiting: &Waiting, waiter: &mut Waiter) -> Result<Revision, ApiError> {
         let RegistryAccess { request, region, .. } = self.registry;
-        let mut has_turn = region.join_line(waiter).await?;
-        let mut checked = None;
+        if region.join_line(waiter).await?
+            && let Some(token) = self.attempt_if_free().await?
+        {
+            return Ok(token);
+        }
+        let before = self.registry.current_lease(self.service).await?;
         // A repeated request must not wait for its own lease.
-        if !has_turn && self.batch().is_some() {
-            checked = self.registry.newest(&self.service.lease_key()).await?;
-            if let Some(token) = self.earlier_token(checked.as_deref()).await? {
+        if let Some(token) = self.earlier_token(before.record.as_deref()).await? {
+            return Ok(token);
+        }
+        while waiting.until_turn(request, waiter).await? {
+            if let Some(token) = self.attempt_if_free().await? {
                 return Ok(token);
             }
         }
-        while has_turn || waiting.until_turn(request, waiter).await? {
-            match self.attempt().await {
-                // A request that does not wait was faster.
-                Err(refusal) if refusal.revision.is_some() => has_turn = false,
-                result => return result,
-            }
-        }
 
-        let lease = self.registry.newest(&self.service.lease_key()).await?;
-        if self.registry.is_stale() {
-            return Err(api_error(ClientError::Unavailable));
-        }
+        let lease = self.registry.current_lease(self.service).await?.record;
         let revision = lease.as_ref().map(|lease| lease.revision);
-        // The earlier request may have succeeded during the wait.
-        if revision != checked.map(|lease| lease.revision)
-            && let Some(token) = self.earlier_token(lease.as_deref()).await?
-        {
-            return Ok(token);
+        if revision != before.record.map(|lease| lease.revision) {
+            // The earlier request may have succeeded during the wait.
+            if let Some(token) = self.earlier_token(lease.as_deref()).await? {
+                return Ok(token);
+            }
+        } else if lease.is_none() {
+            let is_unchanged = self.registry.is_unchanged(&lease_filter(self.service)?, before.through).await;
+            // It was free all the time, so the earlier contenders have gone. A short wait must not do worse than none.
+            if none_without_table(is_unchanged)?.unwrap_or(true) {
+                return self.attempt().await;
+            }
         }
         let refusal = self.refusal(lease.as_deref().and_then(holder));
         Err(ApiError { revision: Some(revision.unwrap_or_default().0), subject: Some(self.service.lease_key().to_string()), ..refusal })
@@ -98,16 +123,15 @@ impl Contender<'_> {
 
     async fn attempt_after_each_change(&self, waiting: &Waiting) -> Result<Revision, ApiError> {
         let RegistryAccess { request, region, table } = self.registry;
-        let filter = SubjectFilter::new(self.service.lease_key().as_str()).map_err(bad_path)?;
+        let filter = lease_filter(self.service)?;
         loop {
             let refusal = match self.attempt().await {
                 Err(refusal) if refusal.revision.is_some() => refusal,
                 result => return result,
             };
             // The table may have dropped the changes since an old lease, so the wait begins at the present.
-            let query = Query::Newest { stream: table.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
-            let now = region.records(&query).await?;
-            let is_same = now.records.first().map(|lease| lease.revision.0) == refusal.revision;
+            let now = self.registry.current_lease(self.service).await?;
+            let is_same = now.record.map(|lease| lease.revision.0) == refusal.revision;
             let continues = match is_same {
                 true => waiting.until_changed(region, table, &filter, now.through).await,
                 false => waiting.wait_for(request, async {}).await.is_some(),
@@ -115,6 +139,14 @@ impl Contender<'_> {
             if !continues {
                 return Err(refusal);
             }
+        }
+    }
+
+    /// `None`: a request that does not wait was faster.
+    async fn attempt_if_free(&self) -> Result<Option<Revision>, ApiError> {
+        match self.attempt().await {
+            Err(refusal) if refusal.revision.is_some() => Ok(None),
+            result => result.map(Some),
         }
     }
 

@@ -169,8 +169,10 @@ route_query! {
 
 /// Waits until the client should acquire the lease. It takes nothing, so the client can abandon it.
 async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, ApiError> {
-    let RegistryAccess { region, table, .. } = leases(request)?;
-    let wanted = Wanted::Key { table, key: lock_name(request)?.lease_key() };
+    let registry = leases(request)?;
+    let region = &registry.region;
+    let service = lock_name(request)?;
+    let wanted = Wanted::Key { table: registry.table.clone(), key: service.lease_key() };
     // A node that is not a member yet cannot know whether there are lines.
     request.view()?;
     if !has_lines(&region.client) {
@@ -183,6 +185,10 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     };
     let waiting = Waiting::start(request, async { true }).await?;
     let has_come = region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
+    if !has_come && !request.options.wait.is_zero() {
+        // A voter that is cut off has no news either. There, this read fails, and the client goes to another node.
+        registry.current_lease(&service).await?;
+    }
     let Ticket(ticket) = waiter.ticket().expect("each answer has a ticket");
     // Without a name, no later request can continue the wait.
     if query.waiter.is_some() {
