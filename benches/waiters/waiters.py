@@ -17,7 +17,8 @@ from harness import Node, send
 from harness.cluster import Cluster, three_voters
 from harness.report import Figures, report_rows
 
-COUNTS = (20, 200)
+WAITERS = (20, 200)
+WORKERS = (1, 100)
 RECORDS = 50
 MAX_PROPOSALS = 4
 # In seconds. The idle time is longer than a poll of the client.
@@ -141,7 +142,7 @@ LOADS: dict[str, Callable[[Cluster, int], Figures]] = {
 
 def measure(row: str) -> Figures:
     with three_voters() as cluster:
-        for count in COUNTS:
+        for count in WORKERS if row == "consumer" else WAITERS:
             for line, holds in LOADS[row](cluster, count):
                 yield f"{row}: {line}", holds
 
