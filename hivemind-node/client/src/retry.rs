@@ -1,6 +1,5 @@
 //! A request with an `Idempotency-Key`, while its node works on it.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -16,6 +15,8 @@ use crate::request::IDEMPOTENCY_KEY;
 
 /// The maximum length of the header `Idempotency-Key`.
 pub const MAX_IDEMPOTENCY_KEY: usize = 255;
+/// Most requests are identified by at most this many texts.
+const USUAL_PARTS: usize = 12;
 
 /// The header `Idempotency-Key` is invalid. The client is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -48,11 +49,17 @@ pub struct Retry {
 
 #[derive(Debug, Default)]
 struct Progress {
-    /// The next step of each kind of command.
-    steps: BTreeMap<u16, RequestStep>,
+    /// The next step of each kind of command. Most requests have only one, for which a map would allocate a kilobyte.
+    steps: Vec<(u16, RequestStep)>,
     /// The answer that goes with the next command.
     answer: Option<Bytes>,
     was_repeated: bool,
+}
+
+impl Progress {
+    fn step_of(&mut self, kind: u16) -> Option<&mut RequestStep> {
+        self.steps.iter_mut().find(|(known, _)| *known == kind).map(|(_, step)| step)
+    }
 }
 
 impl Retry {
@@ -67,7 +74,8 @@ impl Retry {
     /// [`IdempotencyKeyError`].
     pub fn of(view: &View, sender: Sender, user: &str, head: &Parts, body: &[u8]) -> Result<Option<Self>, IdempotencyKeyError> {
         let Some(key) = idempotency_key(&head.headers)?.filter(|_| has_records_3(view)) else { return Ok(None) };
-        let mut parts = [user, key, head.method.as_str(), head.uri.path()].map(str::as_bytes).to_vec();
+        let mut parts = Vec::with_capacity(USUAL_PARTS);
+        parts.extend([user, key, head.method.as_str(), head.uri.path()].map(str::as_bytes));
         // The secret of a credential changes with a rotation.
         let parameters = head.uri.query().unwrap_or_default().split('&').filter(|parameter| !parameter.starts_with("token="));
         parts.extend(parameters.map(str::as_bytes));
@@ -103,8 +111,11 @@ impl Retry {
     pub fn wrap(&self, command: Bytes) -> Vec<u8> {
         let kind = wire::kind_of(&command);
         let mut progress = self.progress();
-        let step = progress.steps.entry(kind).or_insert_with(|| self.key.first_step(kind)).clone();
-        wire::encode_step(&step, progress.answer.take().as_ref(), &command)
+        if progress.step_of(kind).is_none() {
+            progress.steps.push((kind, self.key.first_step(kind)));
+        }
+        let answer = progress.answer.take();
+        wire::encode_step(progress.step_of(kind).expect("it was added"), answer.as_ref(), &command)
     }
 
     /// Notes that the region has decided the step of this command. Returns the result of the command itself.
@@ -113,7 +124,7 @@ impl Retry {
         let mut progress = self.progress();
         progress.was_repeated = first.is_some();
         let result = first.unwrap_or(result);
-        if let Some(step) = progress.steps.get_mut(&wire::kind_of(command)) {
+        if let Some(step) = progress.step_of(wire::kind_of(command)) {
             step.advance(matches!(wire::decode_result(&result), Some(Err(_))));
         }
         result
