@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject};
+use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
+use hivemind_records::later::{self, LaterCommand, RequestKey, Sender};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
@@ -70,6 +73,38 @@ fn measure() -> Costs {
     let region = net.machine(VOTERS[0]).group_data::<Region>(GLOBAL).expect("a voter");
     assert_eq!(region.revision().0, APPENDS);
     Costs { allocations, syncs: VOTERS.iter().map(|voter| net.nodes[*voter].syncs).max().expect("there are voters") }
+}
+
+/// An append as the HTTP server sends it for a request with an `Idempotency-Key`.
+fn append_with_key(number: u64) -> Vec<u8> {
+    let key = RequestKey::new(Sender::Anyone, &[&number.to_be_bytes()]);
+    let RegionCommand::Write { stream, records, author, .. } = append(number) else { panic!("not a write") };
+    let command = codec::encode(&RegionCommand::Write { stream, records, author, batch: Some(key.digest()) });
+    later::encode(&LaterCommand::Once { step: key.first_step(0), answer: None, command: command.into() })
+}
+
+/// The allocations of one copy, which keeps a clone as its checkpoint.
+fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
+    let mut region = Region::new();
+    let create = RegionCommand::ConfigureStream { stream: log(), config: StreamConfig::log(None), is_new: true };
+    region.apply(&codec::encode(&create), Timestamp(1));
+    let commands: Vec<Vec<u8>> = (0..APPENDS).map(command_of).collect();
+    let counted = allocation_counter::measure(|| {
+        for round in commands.chunks(CALLERS) {
+            let _checkpoint = region.clone();
+            for command in round {
+                region.apply(command, Timestamp(1));
+            }
+        }
+    });
+    assert_eq!(region.revision().0, APPENDS);
+    counted.count_total
+}
+
+#[test]
+fn an_idempotency_key_adds_few_allocations_to_a_write() {
+    let added = allocations_to_apply(append_with_key) - allocations_to_apply(|number| codec::encode(&append(number)));
+    assert!(added <= 7 * APPENDS, "{added} for {APPENDS} appends");
 }
 
 #[test]
