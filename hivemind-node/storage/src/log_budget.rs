@@ -9,6 +9,8 @@ use super::parity::Parity;
 
 /// The logs may write this many bytes below their floor, so that a full region can still elect a leader and delete records.
 const OVERDRAFT_BYTES: u64 = 64 << 10;
+/// The disk is measured only after this many bytes of the overdraft.
+const UNMEASURED_BYTES: u64 = 8 << 10;
 /// The approximate size of a record of the log without its entries.
 const RECORD_OVERHEAD: u64 = 64;
 /// Without room, only one in this many attempts opens the logs again.
@@ -36,6 +38,11 @@ impl LogBudget {
             RaftWrite::Append { .. } | RaftWrite::Compact { .. } | RaftWrite::Clear { .. } => return Ok(()),
         };
         let bytes = content as u64 + RECORD_OVERHEAD;
+        // The overdraft allows this write in any case, so it need not wait for a system call.
+        if self.overdrawn + bytes <= UNMEASURED_BYTES {
+            self.overdrawn += bytes;
+            return Ok(());
+        }
         match self.budget.check(DiskUse::RegionLogs, bytes) {
             Ok(()) => self.overdrawn = 0,
             // A snapshot replaces an older one, and lets the log shrink.
