@@ -39,6 +39,10 @@ const MAX_DELAY: Duration = Duration::from_millis(32);
 const MAX_DEFERRED_ENTRIES: usize = MAX_INFLIGHT / 2;
 /// With the next entries, they should still fit in a small frame.
 const MAX_DEFERRED_BYTES: usize = BULK_BYTES / 2;
+/// The commit of at most this many entries stays back in a round. Applying more at once would delay a later round.
+const MAX_UNTOLD_ENTRIES: u64 = 8;
+/// The same for their size in bytes.
+const MAX_UNTOLD_BYTES: usize = 4 << 10;
 
 #[derive(Default)]
 struct Follower {
@@ -89,6 +93,27 @@ impl Follower {
         } else if is_replicating(raft, append.to) && matched(raft, append.to) >= append.index {
             // Any other empty append finds out whether entries or their acknowledgement were lost.
             append.context = Bytes::from_static(COMMIT_NOTICE);
+        }
+        Some(append)
+    }
+
+    /// Like [`Follower::release`], but a small commit that no caller waits for stays deferred. The follower would apply those entries
+    /// before it stores the new ones, and the round would wait for that.
+    fn release_for_round(&mut self, raft: &Raft<RaftLog>, now: Time) -> Option<Message> {
+        let log = &raft.raft_log;
+        let told = self.sent_commit;
+        let mut append = self.release(raft, now)?;
+        let Some(last) = append.entries.last() else { return Some(append) };
+        // The outcomes of entries that the leader has yet to apply need their commit anyway.
+        let is_awaited = self.has_readers(log.last_index()) || log.applied < log.committed;
+        let is_small = (told + 1..=told + MAX_UNTOLD_ENTRIES).contains(&append.commit)
+            && raft.store().entries_above(told).iter().map(|entry| entry.data.len()).sum::<usize>() <= MAX_UNTOLD_BYTES;
+        if is_small && !is_awaited {
+            let Message { msg_type, from, to, term, commit, .. } = append;
+            self.deferred =
+                Some(Message { msg_type, from, to, term, commit, index: last.index, log_term: last.term, ..Message::default() });
+            self.sent_commit = told;
+            append.commit = told;
         }
         Some(append)
     }
@@ -187,8 +212,10 @@ impl Rounds {
             self.begin_round(raft, now);
         }
         for (id, follower) in &mut self.followers {
-            if follower.is_due(self.last_index) || is_changing(raft) || !is_replicating(raft, *id) {
+            if is_changing(raft) || !is_replicating(raft, *id) {
                 leaving.extend(follower.release(raft, now));
+            } else if follower.is_due(self.last_index) {
+                leaving.extend(follower.release_for_round(raft, now));
             }
         }
         self.followers.retain(|id, _| raft.prs().get(*id).is_some());

@@ -136,6 +136,7 @@ fn a_lone_write_costs_only_a_majority_although_other_streams_are_watched() {
 fn each_follower_has_a_write_after_a_tick() {
     let mut callers = Callers::new();
     callers.write(LEADER, DEFAULT_TABLE);
+    callers.write(LEADER, DEFAULT_TABLE);
     let delay = callers.time_until(|net| FOLLOWERS.iter().all(|follower| is_current(net, follower)));
     assert!(delay <= callers.net.settings.raft.tick + HOP + SYNC, "{delay:?}");
 }
