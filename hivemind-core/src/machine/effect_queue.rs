@@ -69,7 +69,8 @@ impl EffectQueue {
 
     pub(crate) fn pop(&mut self) -> Option<Effect> {
         if self.effects.is_empty() {
-            self.effects.shrink_to_fit();
+            // The effects of a usual step need no allocation.
+            self.effects.shrink_to(4);
         }
         self.effects.pop_front()
     }

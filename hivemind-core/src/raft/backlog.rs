@@ -194,6 +194,10 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     pub(super) fn drop_checkpoint_if_damaged(&mut self) {
+        // The check visits each file, and an idle replica has no checkpoint.
+        if self.backlog.checkpoint.is_none() {
+            return;
+        }
         if self.is_stalled() || self.state.as_ref().and_then(S::region).is_some_and(|region| region.is_damaged()) {
             self.backlog.checkpoint = None;
         }

@@ -63,6 +63,8 @@ pub(super) struct Comparison<S: StateMachine> {
     /// See [`ComparisonStatus::changed_at`].
     changed_at: u64,
     equal_at: Option<Timestamp>,
+    /// Whether the last tick has found the state comparable and not impaired. That visits each file, so the status does not repeat it.
+    was_sound: bool,
     /// The text of a panic.
     failure: Option<String>,
 }
@@ -79,6 +81,7 @@ impl<S: StateMachine> Comparison<S> {
             last: None,
             changed_at: 0,
             equal_at: None,
+            was_sound: false,
             failure: None,
         }
     }
@@ -86,6 +89,7 @@ impl<S: StateMachine> Comparison<S> {
     /// The state is now that of a snapshot. The effects on the former one must not be held against it.
     pub(super) fn on_snapshot(&mut self, last_index: u64) {
         self.effects = EffectLog::default();
+        self.was_sound = false;
         self.on_copy_changed(last_index);
     }
 
@@ -170,11 +174,11 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// `None` if the group is not compared, or if this node has no part in it.
     pub(crate) fn comparison_status(&self) -> Option<ComparisonStatus> {
-        let Comparison { participant, coordinator, last, equal_at, failure, .. } = &self.comparison;
-        if !self.is_voter_or_learner() || (self.effects().is_none() && failure.is_none()) {
+        let Comparison { participant, coordinator, last, equal_at, was_sound, failure, .. } = &self.comparison;
+        if !self.is_voter_or_learner() || (!was_sound && self.effects().is_none() && failure.is_none()) {
             return None;
         }
-        let is_damaged = self.is_copy_impaired();
+        let is_damaged = if *was_sound { self.is_stalled() || self.has_diverged() } else { self.is_copy_impaired() };
         Some(ComparisonStatus {
             applied: self.applied_index(),
             is_pending: coordinator.is_pending(),
@@ -258,6 +262,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     fn take_part(&mut self, out: &mut Outbox, now: Time) {
         let is_impaired = self.is_copy_impaired();
+        self.comparison.was_sound = !is_impaired;
         if is_impaired || self.is_removed() {
             self.comparison.on_copy_changed(self.raft.last_index());
         }

@@ -222,7 +222,7 @@ impl DiskWriter {
         self.send(lane, step).await;
     }
 
-    /// Makes sure that no later step passes the last errand, or follows one that has failed.
+    /// Makes sure that no later step passes the last errand, or runs after its failure.
     async fn follow_errand(&mut self) {
         let (Some(done), Some(errands)) = (self.last_errand.take(), &self.errands) else { return };
         // It is empty until the errand has succeeded or is handed over. In the second case, both batches can share a sync.
@@ -370,7 +370,7 @@ struct Disk {
     write_time: UsualTime,
     results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
     abandoned: Arc<AtomicBool>,
-    /// Dropped last.
+    /// The last field, so that a stop waits until the others are dropped.
     _running: Arc<oneshot::Sender<()>>,
 }
 
