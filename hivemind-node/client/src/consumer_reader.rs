@@ -255,12 +255,15 @@ pub struct ReaderTurns(Waiter);
 impl ReaderTurns {
     /// It joins the line with its first wait.
     pub fn of(reader: &ConsumerReader) -> Self {
+        // All attempts of a request wake together, so the one whose client still listens gets the records too.
+        let id = reader.client.retry().map_or_else(|| reader.client.batches.next(), |retry| retry.key().digest());
+        ReaderTurns::with_id(reader, id)
+    }
+
+    /// It also gets an unused turn of an earlier wait with this `id`.
+    pub fn with_id(reader: &ConsumerReader, id: u128) -> Self {
         let wanted = Wanted::Records { stream: reader.stream.clone(), consumer: reader.consumer.clone() };
-        ReaderTurns(match reader.client.retry() {
-            // All attempts of a request wake together, so the one whose client still listens gets the records too.
-            Some(retry) => Waiter::resume(&reader.client, wanted, retry.key().digest(), None),
-            None => Waiter::new(&reader.client, wanted),
-        })
+        ReaderTurns(Waiter::resume(&reader.client, wanted, id, None))
     }
 
     /// Like [`ConsumerReader::ready`], but a record wakes only one reader. That one must fetch at once. Cancel safe.

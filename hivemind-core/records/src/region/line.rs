@@ -21,11 +21,10 @@ use crate::request::turns::{Ticket, Turn};
 pub const CALL_TIME: Duration = Duration::from_millis(250);
 /// A waiter keeps its place for this time after an answer.
 const RETURN_TIME: Duration = Duration::from_secs(2);
-/// A waiter has several open queries if it repeats a request at another node. Above this number, they get their idle answer at once.
-const MAX_QUERIES: usize = 8;
 
 struct Place<Q> {
     ticket: Ticket,
+    /// There are several if the waiter repeats a request at another node.
     queries: Vec<Q>,
     /// The time that its next call gives it.
     call_time: Duration,
@@ -49,16 +48,25 @@ pub(crate) struct Line<Q> {
     callable: BTreeSet<(Ticket, u128)>,
     /// By the number of their opening.
     calls: BTreeMap<Revision, Call>,
+    open_queries: usize,
     answers: Vec<(Q, Turn)>,
 }
 
 impl<Q> Line<Q> {
     pub(crate) fn new() -> Self {
-        Line { places: BTreeMap::new(), by_end: BTreeSet::new(), callable: BTreeSet::new(), calls: BTreeMap::new(), answers: Vec::new() }
+        Line {
+            places: BTreeMap::new(),
+            by_end: BTreeSet::new(),
+            callable: BTreeSet::new(),
+            calls: BTreeMap::new(),
+            open_queries: 0,
+            answers: Vec::new(),
+        }
     }
 
-    pub(crate) fn waiters(&self) -> usize {
-        self.places.len()
+    /// The number of places and open queries.
+    pub(crate) fn size(&self) -> usize {
+        self.places.len() + self.open_queries
     }
 
     /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its earlier ticket.
@@ -66,13 +74,10 @@ impl<Q> Line<Q> {
         let is_back = self.places.get(&waiter).is_some_and(|place| place.ticket == ticket);
         let place = self.places.entry(waiter).or_insert_with(|| Place { ticket, queries: Vec::new(), call_time: CALL_TIME, ends_at: now });
         self.by_end.remove(&(place.ends_at, waiter));
-        place.ends_at = match place.queries.len() {
-            0 => deadline,
-            1..MAX_QUERIES => place.ends_at.min(deadline),
-            _ => now,
-        };
+        place.ends_at = if place.queries.is_empty() { deadline } else { place.ends_at.min(deadline) };
         self.by_end.insert((place.ends_at, waiter));
         place.queries.push(query);
+        self.open_queries += 1;
 
         // The time of the call goes on, so a waiter that fails again and again cannot hold up the line.
         if self.calls.values().any(|call| call.waiters.contains(&waiter)) {
@@ -98,6 +103,7 @@ impl<Q> Line<Q> {
     fn answer(&mut self, waiter: u128, has_come: bool, now: Time) {
         let place = self.places.get_mut(&waiter).expect("only a waiter with a place gets an answer");
         let turn = Turn { has_come, ticket: place.ticket };
+        self.open_queries -= place.queries.len();
         self.answers.extend(place.queries.drain(..).map(|query| (query, turn)));
         self.by_end.remove(&(place.ends_at, waiter));
         place.ends_at = now + RETURN_TIME;

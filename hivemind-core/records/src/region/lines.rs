@@ -49,21 +49,18 @@ pub(super) struct Lines {
     lines: BTreeMap<Wanted, IndexedLine>,
     by_topic: BTreeMap<RegionTopic, BTreeSet<Wanted>>,
     by_time: BTreeSet<(Time, Wanted)>,
-    waiters: usize,
+    /// The sum of [`Line::size`].
+    size: usize,
     last_ticket: Option<Ticket>,
     pub(super) answers: Vec<AskerAnswer>,
 }
 
 impl Lines {
-    pub(super) fn is_empty(&self) -> bool {
-        self.lines.is_empty()
-    }
-
     pub(super) fn join(&mut self, origin: Origin, query: AwaitTurn, from: &Answering<'_, RegionData>) {
         if let Some(denial) = origin.denial(&query.wanted, from) {
             return self.answers.push(denial);
         }
-        if self.waiters >= MAX_WAITING {
+        if self.size >= MAX_WAITING {
             return self.answers.push((origin.asker, None));
         }
         let issued = Ticket::after(self.last_ticket, from.rules.time());
@@ -88,7 +85,7 @@ impl Lines {
 
     /// Advances the lines that these changes concern, and those whose time has come.
     pub(super) fn advance_due<'a>(&mut self, changes: impl Iterator<Item = &'a RegionTopic>, from: &Answering<'_, RegionData>) {
-        if self.is_empty() {
+        if self.lines.is_empty() {
             return;
         }
         let changed = changes.filter_map(|topic| self.by_topic.get(topic)).flatten();
@@ -118,7 +115,7 @@ impl Lines {
             }
         }
         self.by_time.remove(&(due_at, wanted.clone()));
-        self.waiters -= line.waiters();
+        self.size -= line.size();
         line
     }
 
@@ -141,7 +138,7 @@ impl Lines {
             self.by_topic.entry(topic.clone()).or_default().insert(wanted.clone());
         }
         self.by_time.insert((due_at, wanted.clone()));
-        self.waiters += line.waiters();
+        self.size += line.size();
         self.lines.insert(wanted, IndexedLine { line, topics, due_at });
         debug_assert_eq!(self.by_time.len(), self.lines.len(), "each line has one timer");
     }

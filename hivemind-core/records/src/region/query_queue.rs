@@ -188,11 +188,6 @@ impl<D: ReplicatedData> QueryQueue<D> {
         answers
     }
 
-    /// Whether nothing waits for a change, or for a time.
-    pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.lines.is_empty() && !self.has_due()
-    }
-
     /// The [keys](ReplicatedData::topic_key) of the topics for which queries have begun to wait since the last call.
     pub fn take_awaited(&mut self) -> BTreeSet<u64> {
         std::mem::take(&mut self.awaited)

@@ -75,7 +75,7 @@ fn waiters_that_never_return_leave_nothing_behind() {
     for round in 1..=2 {
         line.advance(&[], Time::ZERO + QUERY_WAIT * round);
     }
-    assert_eq!((line.waiters(), line.demand(), line.due_at()), (0, 0, None));
+    assert_eq!((line.size(), line.demand(), line.due_at()), (0, 0, None));
 }
 
 #[test]

@@ -230,7 +230,9 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
             return request.respond(&view, &Fetched { records: Vec::new(), gap: false });
         }
     }
-    let mut turns = ReaderTurns::of(&reader);
+    // A client that only waits cannot tell a turn in the last moment from the end of its wait. So its next request gets that turn again.
+    let mut turns =
+        if max == 0 && !id.is_empty() { ReaderTurns::with_id(&reader, region.waiter_id(&id)) } else { ReaderTurns::of(&reader) };
     let (delivered, gap) = loop {
         if must_fetch {
             // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.
