@@ -1,6 +1,5 @@
 //! Serves HTTP/1.1 on one connection: optional TLS handshake, header limits and timeouts.
 
-use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -149,8 +148,7 @@ async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: Reque
     let has_request = AtomicBool::new(false);
     let service = service_fn(|request| {
         has_request.store(true, Ordering::Relaxed);
-        let pipeline = &pipeline;
-        async move { Ok::<_, Infallible>(pipeline.handle(client, request).await) }
+        pipeline.handle(client, request)
     });
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new())

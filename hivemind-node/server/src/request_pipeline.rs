@@ -1,5 +1,6 @@
 //! The steps for every request: rate limit, header limits, `Host` and `Origin` checks, routing, response headers, counters and log.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -85,22 +86,28 @@ impl RequestPipeline {
     }
 
     /// Handles one request.
-    pub(super) async fn handle(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
+    ///
+    /// hyper copies the future for each request. As an `async fn`, it would have room for the request three times.
+    pub(super) fn handle(&self, client: ClientAddr, request: Request<Incoming>) -> impl Future<Output = Result<Response, Infallible>> {
         self.slot.connection.set_phase(Phase::Handling);
-        let id_header = self.app.request_ids.id_of(request.headers());
+        let refusal = self.check(client, &request).err().map(Box::new);
+        let (mut head, body) = request.into_parts();
+        async move { Ok(self.respond(client, refusal, &mut head, body).await) }
+    }
+
+    async fn respond(&self, client: ClientAddr, refusal: Option<Box<ApiError>>, head: &mut Parts, body: Incoming) -> Response {
+        let id_header = self.app.request_ids.id_of(&head.headers);
         let id = id_header.to_str().expect("request ids have only valid characters");
-        let method = request.method().clone();
-        let (head, body) = request.into_parts();
+        let method = head.method.clone();
         let exchange = Exchange { app: &self.app, slot: &self.slot, client, upload: Upload::of(&body), change: ChangeMark::default() };
-        let credential = self.identify(&head);
-        let log = RequestLog::begin(id, client, credential.as_ref(), &exchange.change, &head);
-        let request = Request::from_parts(head, body);
+        let credential = self.identify(head);
+        let log = RequestLog::begin(id, client, credential.as_ref(), &exchange.change, head);
         let says_close = |value: &HeaderValue| value.as_bytes().windows(5).any(|word| word.eq_ignore_ascii_case(b"close"));
-        let may_continue = request.version() == Version::HTTP_11 && !request.headers().get_all(header::CONNECTION).iter().any(says_close);
-        let reconnection = event_stream::reconnection(&method, request.headers());
-        let mut response = match self.check(client, &request) {
-            Ok(()) => self.route(&exchange, credential.as_ref(), request).await,
-            Err(error) => error.into_response(),
+        let may_continue = head.version == Version::HTTP_11 && !head.headers.get_all(header::CONNECTION).iter().any(says_close);
+        let reconnection = event_stream::reconnection(&method, &head.headers);
+        let mut response = match refusal {
+            None => self.route(&exchange, credential.as_ref(), head, body).await,
+            Some(error) => ApiError::into_response(*error),
         };
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
             response = match &self.api {
@@ -188,8 +195,7 @@ impl RequestPipeline {
         Ok(())
     }
 
-    async fn route(&self, exchange: &Exchange<'_>, credential: Option<&PresentedCredential>, request: Request<Incoming>) -> Response {
-        let (head, body) = request.into_parts();
+    async fn route(&self, exchange: &Exchange<'_>, credential: Option<&PresentedCredential>, head: &mut Parts, body: Incoming) -> Response {
         let router = match &self.api {
             Api::Own(router) | Api::Metrics(router) => router,
             Api::OfRole(api) => {

@@ -27,18 +27,19 @@ pub(super) async fn handle(
     api: &dyn RoleApi,
     exchange: &Exchange<'_>,
     credential: Option<&PresentedCredential>,
-    mut head: Parts,
+    head: &mut Parts,
     body: Incoming,
 ) -> Result<Response, ApiError> {
     let Exchange { app, slot, client, .. } = *exchange;
     head.extensions.insert(Instant::now().into_std());
+    let head = &*head;
     let limits = app.settings.limits;
     let mut shutdown = app.shutdown.clone();
     if let Some(credential) = credential {
         credential.check_beyond_monitoring()?;
     }
     body::check_length(&head.headers, MAX_BODY_BYTES)?;
-    let may_wait = api.may_wait(&head);
+    let may_wait = api.may_wait(head);
     if may_wait {
         slot.become_stream(app, client)?
     } else {
@@ -47,12 +48,11 @@ pub(super) async fn handle(
     let body = Bytes::from(body::read(body, MAX_BODY_BYTES, limits.request_timeout).await?);
     exchange.upload.complete();
     if !head.method.is_safe() {
-        exchange.change.set(if api.changes_cluster(&head) { Change::Cluster } else { Change::Data });
+        exchange.change.set(if api.changes_cluster(head) { Change::Cluster } else { Change::Data });
     }
     let mut reservation = Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection));
     loop {
-        let call =
-            ApiCall { node: &app.handle, head: &head, body: body.clone(), anonymous: app.anonymous(client, &head.headers).0.right() };
+        let call = ApiCall { node: &app.handle, head, body: body.clone(), anonymous: app.anonymous(client, &head.headers).0.right() };
         let answer = async {
             // The number of connections limits the memory of request bodies.
             if head.method.is_safe() && body.is_empty() {

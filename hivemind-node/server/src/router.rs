@@ -58,11 +58,11 @@ impl Router {
         }
     }
 
-    pub(super) async fn respond(&self, exchange: &Exchange<'_>, mut head: Parts, body: Incoming) -> Response {
-        let translation = Translation::of_request(&mut head, exchange.app.has_former_names);
+    pub(super) async fn respond(&self, exchange: &Exchange<'_>, head: &mut Parts, body: Incoming) -> Response {
+        let translation = Translation::of_request(head, exchange.app.has_former_names);
         let is_head = head.method == http::Method::HEAD;
         let mut response = match self.routes.find(&head.method, head.uri.path()) {
-            Found::Route(route, parameters) => handle(route, parameters, translation, exchange, &mut head, body).await.into_response(),
+            Found::Route(route, parameters) => handle(route, parameters, translation, exchange, head, body).await.into_response(),
             Found::OtherMethods(allowed) => {
                 let error = ApiError::new(ApiErrorKind::Method, "this path supports only the methods in the header `Allow`");
                 let mut response = error.into_response();
@@ -124,8 +124,9 @@ async fn handle(
         }
     }
     exchange.change.set_for(operation, options.dry_run);
-    if options.wait.is_zero() {
-        slot.become_connection().await?;
+    // The rare steps are boxed, because their state would make every request larger.
+    if options.wait.is_zero() && slot.is_stream() {
+        Box::pin(slot.become_connection()).await?;
     }
     let path_parameters =
         path_parameters.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
@@ -164,11 +165,10 @@ async fn handle(
         Box::pin(request.wait_for_services()).await?;
     }
     if !request.slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
-        request.app.streams.make_room(client, &request.app.connections).await;
+        Box::pin(request.app.streams.make_room(client, &request.app.connections)).await;
     }
     let mut response = match forwardable {
         None => call_within_budget(&route, &mut request).await?,
-        // Boxed, because its state would make every request larger.
         Some(forwardable) => Box::pin(call_here_or_elsewhere(&route, &mut request, &forwardable)).await?,
     };
     if ignores_body {
@@ -198,12 +198,14 @@ async fn call_here_or_elsewhere(route: &BoundRoute, request: &mut RequestContext
 async fn call_within_budget(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
     let limits = request.app.settings.limits;
     loop {
-        let response = retries::call(route, request).await.unwrap_or_else(ApiError::into_response);
+        let mut response = retries::call(route, request).await.unwrap_or_else(ApiError::into_response);
         let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.options.dry_run;
         if is_change && response.status().is_success() {
             routes::record_request(request, route.operation);
         }
-        let response = request.translation.apply(response).await;
+        if !matches!(request.translation, Translation::None) {
+            response = Box::pin(request.translation.apply(response)).await;
+        }
         let size = body::size(&response).unwrap_or_default();
         let needed = match request.needed_room.take() {
             Some(needed) => needed,

@@ -53,9 +53,6 @@ impl Translation {
 
     /// Translates the headers, and the body unless it is a stream.
     pub(crate) async fn apply(self, mut response: Response) -> Response {
-        if matches!(self, Translation::None) {
-            return response;
-        }
         if let (Translation::FormerNames, Some(age)) = (self, response.headers().get("hivemind-last-contact").cloned()) {
             response.headers_mut().insert("hivemind-age", age);
         }
