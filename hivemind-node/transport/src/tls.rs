@@ -35,7 +35,7 @@ pub(super) const CONNECTION_WINDOW: u32 = 4 << 20;
 const DATAGRAM_BUFFER: usize = 256 << 10;
 /// A peer may leave this many packets unacknowledged for up to 25 ms, so that its answer carries the acknowledgement. With QUIC's default
 /// of one, a notice and the next request already cost a packet more. A higher value would stall a small congestion window.
-const UNACKNOWLEDGED_PACKETS: u32 = 3;
+const UNACKNOWLEDGED_PACKETS: u32 = 2;
 const CONNECTION_ID_LEN: usize = 8;
 /// The time between searches for a larger MTU. On a path through a tunnel, each search loses three full packets in each direction.
 const MTU_SEARCH_INTERVAL: Duration = Duration::from_hours(6);
