@@ -59,6 +59,8 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
     receiver.register(&cluster, "/app/dm/web-hooks", "a").await;
     let region = cluster.voter.handle().region("global");
     let query = hivemind_node::client::RegionQuery::Consumers { stream: StreamName::new("registry").unwrap() };
+    // A new region takes up its features a moment after its start. An earlier consumer then needs one fetch, which could take the change.
+    get_until(cluster.at, "/api/v1/streams/registry/consumers", |response| response.json::<Value>()["consumers"][0]["lag"] == 0).await;
     let revision = put_app(&cluster, "dm", 0).await;
     assert_eq!(receiver.next().await.revision(), revision);
     // The attempt lasts until the receiver answers.
