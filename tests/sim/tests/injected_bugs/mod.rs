@@ -29,6 +29,7 @@ const SEEDS: u64 = 200;
 const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::AcceptedOlderConfig, 88),
     (InjectedBug::ApplyReadsClock, 3),
+    (InjectedBug::AssumedWitness, 16),
     (InjectedBug::ConfigsNotRepaired, 4),
     (InjectedBug::EarlyAcknowledgment, 12),
     (InjectedBug::EndedGroupDeletesCopy, 12),
@@ -261,7 +262,6 @@ bugs! {
     a_report_about_equal_copies_is_found: OtherEffectsCompared => S18;
     an_accepted_frame_from_a_stale_epoch_is_found: AcceptedStaleEpoch => S6;
     a_stale_linearizable_read_is_found: StaleRead => S7;
-    a_witness_that_has_not_sent_the_read_is_found: AssumedWitness => S7;
     an_acknowledgment_before_the_write_is_durable_is_found: EarlyAcknowledgment => S8;
     missing_config_repair_is_found: ConfigsNotRepaired => L1;
     an_eviction_after_a_single_report_is_found: SingleReporterSuffices => L2;
@@ -420,7 +420,17 @@ fn a_former_voter_that_deletes_its_copy_of_global_is_found() {
 
 #[test]
 fn a_late_heartbeat_response_that_confirms_a_later_read_is_found() {
-    let (scenario, bug) = (Scenario::OldDisk, InjectedBug::RepeatedReadContext);
+    assert_stale_read_of_paused_leader(InjectedBug::RepeatedReadContext);
+}
+
+#[test]
+fn a_witness_that_has_not_sent_the_read_is_found() {
+    assert_stale_read_of_paused_leader(InjectedBug::AssumedWitness);
+}
+
+/// Runs seeds of a short scenario in which a leader gets a read just after a pause.
+fn assert_stale_read_of_paused_leader(bug: InjectedBug) {
+    let scenario = Scenario::OldDisk;
     let found = seeds_for(bug).find_map(|seed| {
         let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
         run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation.map(|(violation, _)| (seed, violation))
