@@ -1,17 +1,23 @@
-"""Records the functions that hosts and voters run, in hivemind-node/packaging. It needs valgrind, and a release with symbols."""
+"""record_functions.py [--requests]: records the functions that requests, hosts and voters run, or only the first of these lists.
+
+It writes to hivemind-node/packaging, and needs valgrind and a release with symbols.
+"""
 
 import base64
 import json
 import re
+import sys
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
-from harness import PROGRAMS, run, until
-from systems import DNS_NODE, Hivemind
+from harness import PROGRAMS, run, send, until
+from systems import DNS_NODE, VOTERS, Hivemind
 
 # With this many, the neighborhood splits.
 NODES = 50
 HOST = DNS_NODE + 1
+ROUNDS = 50
 
 
 def lose_a_host(cluster: Hivemind) -> None:
@@ -32,10 +38,27 @@ def write_keys(cluster: Hivemind) -> None:
     cluster.wait(15)
 
 
-def record(nodes: int, recorded: list[int], work: Callable[[Hivemind], None]) -> set[str]:
-    """Returns the size and the name of each function that one of the recorded nodes has run."""
+def send_requests(cluster: Hivemind) -> None:
+    """Forgets what the voters have run so far, and sends them the most frequent requests."""
+    until(lambda: [cluster.nodes[0].hivemind("stream", "create", "log")])
+    credential = cluster.nodes[0].hivemind("credential", "create", "load", "--grant", "write global/*").strip()
+    for program in cluster.programs.values():
+        run("vgdb", f"--pid={program.process.pid}", "zero")
+    for number in range(ROUNDS * VOTERS):
+        port = cluster.nodes[number % VOTERS].ports.http
+        headers = {"Authorization": f"Bearer {credential}", "Content-Type": "application/octet-stream"}
+        send(port, "PUT", "/api/v1/kv/a", bytes(256), headers | {"Idempotency-Key": str(number)}).json()
+        send(port, "GET", "/api/v1/kv/a", b"", headers | {"Accept": "application/json"}).json()
+        send(port, "GET", "/api/v1/kv/a")
+        send(port, "POST", "/api/v1/streams/log/records/a", bytes(256), headers).json()
+        cluster.wait(0.01)
+
+
+def record(nodes: int, recorded: list[int], work: Callable[[Hivemind], None], min_calls: int = 1) -> set[str]:
+    """Returns the size and the name of each function that the recorded nodes have called so often."""
     with Hivemind() as cluster:
-        recorder: list[object] = ["valgrind", "--tool=callgrind", "--demangle=no", f"--callgrind-out-file={cluster.folder}/calls-%p"]
+        recorder: list[object] = ["valgrind", "--tool=callgrind", "--demangle=no", "--compress-strings=no"]
+        recorder.append(f"--callgrind-out-file={cluster.folder}/calls-%p")
         for node in range(nodes):
             cluster.start(node, recorder * (node in recorded) + cluster.command(node))
             cluster.wait(15 if node in recorded else 0.3)
@@ -44,12 +67,23 @@ def record(nodes: int, recorded: list[int], work: Callable[[Hivemind], None]) ->
             cluster.programs[node].process.terminate()
             cluster.programs[node].process.communicate(timeout=60)
         calls = "".join(file.read_text() for file in cluster.folder.glob("calls-*"))
-    called = set(re.findall(r"(?m)^c?fn=\(\d+\) ([^'\n]+)", calls))
+    counts: Counter[str] = Counter()
+    for function, count in re.findall(r"(?m)^cfn=([^'\n]+).*\ncalls=(\d+)", calls):
+        # A loop that began before the counts were reset has no call.
+        counts[function] += int(count) or min_calls
     symbols, names = (run("nm", "-p", "-S", form, PROGRAMS / "hivemind").splitlines() for form in ("--no-demangle", "--demangle"))
-    return {name[28:34] + name[36:] for symbol, name in zip(symbols, names, strict=True) if symbol[36:] in called}
+    return {name[28:34] + name[36:] for symbol, name in zip(symbols, names, strict=True) if counts[symbol[36:]] >= min_calls}
 
 
-voter, host = record(HOST + 1, [0, 1], write_keys), record(NODES, [HOST], lose_a_host)
-for kind, lines in ("host", host), ("voter", voter - host):
+def save(kind: str, lines: set[str]) -> None:
     text = "".join(f"{line}\n" for line in sorted(lines, key=lambda line: (line[6:], line)))
     (Path(__file__).parents[2] / f"hivemind-node/packaging/{kind}-functions.txt").write_text(text)
+
+
+if sys.argv[1:] not in ([], ["--requests"]):
+    sys.exit(__doc__)
+save("request", record(VOTERS, list(range(VOTERS)), send_requests, ROUNDS))
+if not sys.argv[1:]:
+    host = record(NODES, [HOST], lose_a_host)
+    save("host", host)
+    save("voter", record(HOST + 1, [0, 1], write_keys) - host)
