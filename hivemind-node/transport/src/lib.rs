@@ -149,8 +149,8 @@ impl Transport {
             let socket = udp_socket::open(listen)?;
             let address = socket.local_addr()?;
             let socket = Arc::new(ClosableSocket::new(socket)?);
-            let (server, runtime) = (Some(configs.server), Arc::new(QuicRuntime));
-            let endpoint = Endpoint::new_with_abstract_socket(configs.endpoint, server, socket.clone(), runtime)?;
+            let runtime = Arc::new(QuicRuntime);
+            let endpoint = Endpoint::new_with_abstract_socket(configs.endpoint, Some(configs.server), socket.clone(), runtime)?;
             Ok((endpoint, address, socket))
         };
         let (mut endpoint, address, socket) = open().map_err(|source| BindError::Address { address: listen, source })?;
