@@ -38,7 +38,7 @@ def by_name(node: HivemindAgent, name: str) -> None:
 
 
 def by_id(node: HivemindAgent, name: str) -> None:
-    post(node, f"host/instances/{name}/register", {"name": name, "port": 80, "check_ttl": 600})
+    post(node, f"host/instances/{name}/register", {"name": name, "port": 80})
 
 
 def by_consul_api(node: HivemindAgent, name: str) -> None:
