@@ -13,7 +13,7 @@ use crate::time::Time;
 
 /// The leader asks all voters if the quickest ones take longer than this, or did so the last time.
 pub(super) const PATIENCE: Duration = Duration::from_millis(3);
-/// One in this many rounds goes to all voters, so that the leader notices one that has become quicker.
+/// One in this many rounds goes to all voters, so that the leader notices if another is quicker now.
 const ROUNDS_PER_MEASUREMENT: u64 = 64;
 
 #[derive(Debug)]

@@ -19,7 +19,7 @@ pub const MAX_WAITING: usize = 196_608;
 pub enum Asker {
     /// A program on this node.
     Driver(RequestId),
-    /// Another member.
+    /// The query came from another member.
     Node(ProposalId),
 }
 
@@ -29,7 +29,7 @@ pub struct Answering<'a, D> {
     pub data: &'a D,
     /// The rights of all members and credentials.
     pub rules: &'a AccessRules,
-    /// This node.
+    /// The id of the node that answers.
     pub node: NodeId,
     /// The time of this node.
     pub now: Time,
