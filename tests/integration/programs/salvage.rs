@@ -36,12 +36,17 @@ pub(crate) fn flip_bit(path: &Path, offset: u64) {
     file.write_all_at(&[byte[0] ^ 1], offset).unwrap();
 }
 
+/// A temporary file and the parity have the same bytes earlier, but a restart ignores them.
+fn is_in_stored_snapshot(host: &Host, bytes: &[u8]) -> bool {
+    places_of(&host.path("data/groups"), bytes).iter().any(|(file, _)| file.extension().is_some_and(|extension| extension == "snapshot"))
+}
+
 /// Waits until a text is in a file of records that a snapshot names. Before, a restart would take it from the Raft log.
 fn place_in_files(host: &Host, text: &str) -> (PathBuf, u64) {
     let is_named = |file: &Path| {
         let name = file.file_name().unwrap().to_string_lossy();
         let hash = name.split_once('-').and_then(|(hash, _size)| data_encoding::HEXLOWER.decode(hash.as_bytes()).ok());
-        file.extension().is_none() && hash.is_some_and(|hash| !places_of(&host.path("data/groups"), &hash).is_empty())
+        file.extension().is_none() && hash.is_some_and(|hash| is_in_stored_snapshot(host, &hash))
     };
     let find = || places_of(&host.path("data/records"), text).into_iter().find(|(file, _)| is_named(file));
     until(|| format!("no file of records has {text}"), find)
