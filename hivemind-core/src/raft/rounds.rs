@@ -6,6 +6,7 @@
 //! |---|---|
 //! | is among the quickest that a majority needs, or has proposed an entry | the entries |
 //! | has readers, or has not told the leader about its readers | the entries, and their commit |
+//! | has the entries, and much to apply | their commit, so that it is done before the next round |
 //! | any, if the round is late, rounds are slow, or the voters or the leader are changing | the entries |
 //!
 //! All else is *deferred*: it joins the next append or answer for that follower, or leaves at the next tick.
@@ -74,10 +75,13 @@ impl Follower {
         if self.needed_through >= last_index || self.has_readers(last_index) { delay } else { delay * 3 / 2 + JITTER }
     }
 
-    fn is_due(&self, last_index: u64) -> bool {
+    fn is_due(&self, raft: &Raft<RaftLog>) -> bool {
         let Some(append) = &self.deferred else { return false };
+        let last_index = raft.raft_log.last_index();
         if append.entries.is_empty() {
-            return self.has_readers(last_index) && append.commit > self.sent_commit;
+            // With the next entries, a large commit would delay their round.
+            return append.commit > self.sent_commit
+                && (self.has_readers(last_index) || !is_small_commit(raft, self.sent_commit, append.commit));
         }
         append.index < self.needed_through
             || self.has_readers(last_index)
@@ -106,9 +110,7 @@ impl Follower {
         let Some(last) = append.entries.last() else { return Some(append) };
         // The outcomes of entries that the leader has yet to apply need their commit anyway.
         let is_awaited = self.has_readers(log.last_index()) || log.applied < log.committed;
-        let is_small = (told + 1..=told + MAX_UNTOLD_ENTRIES).contains(&append.commit)
-            && raft.store().entries_above(told).iter().map(|entry| entry.data.len()).sum::<usize>() <= MAX_UNTOLD_BYTES;
-        if is_small && !is_awaited {
+        if !is_awaited && is_small_commit(raft, told, append.commit) {
             let Message { msg_type, from, to, term, commit, .. } = append;
             self.deferred =
                 Some(Message { msg_type, from, to, term, commit, index: last.index, log_term: last.term, ..Message::default() });
@@ -214,7 +216,7 @@ impl Rounds {
         for (id, follower) in &mut self.followers {
             if is_changing(raft) || !is_replicating(raft, *id) {
                 leaving.extend(follower.release(raft, now));
-            } else if follower.is_due(self.last_index) {
+            } else if follower.is_due(raft) {
                 leaving.extend(follower.release_for_round(raft, now));
             }
         }
@@ -245,6 +247,12 @@ impl Rounds {
             follower.needed_through = last_index;
         }
     }
+}
+
+/// Whether a follower that knows the commit index `told` has something to apply up to `commit`, but only little.
+fn is_small_commit(raft: &Raft<RaftLog>, told: u64, commit: u64) -> bool {
+    (told + 1..=told + MAX_UNTOLD_ENTRIES).contains(&commit)
+        && raft.store().entries_above(told).iter().map(|entry| entry.data.len()).sum::<usize>() <= MAX_UNTOLD_BYTES
 }
 
 /// Whether a change of the voters or a leadership transfer may be in progress.

@@ -142,6 +142,17 @@ fn each_follower_has_a_write_after_a_tick() {
 }
 
 #[test]
+fn followers_apply_a_large_write_before_the_next_round() {
+    let mut callers = Callers::new();
+    for _ in 0..5 {
+        let records = vec![NewRecord::new(Subject::new("a").expect("a valid key"), vec![b'x'; 16 << 10].into())];
+        let request = callers.propose(LEADER, &RegionCommand::Write { stream: name(LOG), records, author: LEADER.into(), batch: None });
+        callers.await_reply(LEADER, request);
+        assert!(callers.time_until(|net| FOLLOWERS.iter().any(|follower| is_current(net, follower))) <= HOP);
+    }
+}
+
+#[test]
 fn a_follower_has_its_own_write_when_it_gets_the_outcome() {
     let mut callers = Callers::new();
     for writer in VOTERS.repeat(10) {
