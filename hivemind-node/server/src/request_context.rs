@@ -11,6 +11,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
+use hivemind_core::wire::grants::Grants;
 use hivemind_runtime::ReadError;
 use hivemind_services::catalog::{Catalog, SharedCatalog, is_collecting};
 use serde::Serialize;
@@ -89,6 +90,14 @@ pub(super) fn no_room() -> ApiError {
 }
 
 impl RequestContext {
+    /// The grants of the credential, or else those of this host.
+    pub(super) fn grants<'v>(&self, view: &'v View) -> Option<&'v Grants> {
+        match &self.credential {
+            Some(credential) => view.cluster_state.credentials().get(&credential.id).map(|credential| &credential.grants),
+            None => view.member(view.node).map(|own| &own.grants),
+        }
+    }
+
     /// Reserves memory before a large response is built. The handler must return the error, and must not have changed anything: it is called
     /// again when there is room.
     pub(super) fn reserve(&self, bytes: usize) -> Result<(), ApiError> {

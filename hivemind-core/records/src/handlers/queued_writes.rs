@@ -2,8 +2,8 @@
 
 use hivemind_types::time::Timestamp;
 
-use super::stream_access::check_stream_access;
-use crate::model::{DEFAULT_TABLE, MAX_BODY_BYTES, REGISTRY, SESSIONS_TABLE, StreamName};
+use super::stream_access::{check_stream_access, is_built_in_table};
+use crate::model::{MAX_BODY_BYTES, StreamName};
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::queue::{QueuedBatch, QueuedEvent};
@@ -18,7 +18,7 @@ fn not_a_log(stream: &StreamName) -> Refusal {
 impl QueuedBatch {
     /// See [`QueuedBatch::check`].
     pub(crate) fn check_sendable(&self, access: &Access<'_>) -> Result<(), Refusal> {
-        if [DEFAULT_TABLE, REGISTRY, SESSIONS_TABLE].contains(&self.stream.as_str()) {
+        if is_built_in_table(&self.stream) {
             return Err(not_a_log(&self.stream));
         }
         if self.events.is_empty() {

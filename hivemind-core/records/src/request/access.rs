@@ -160,7 +160,27 @@ impl Access<'_> {
     /// The error for a request that lacks a right on a stream, or on a path in it.
     pub(crate) fn refusal(&self, right: Right, stream: &str, path: Option<&str>) -> AccessError {
         let on_path = path.and_then(|path| format!("{right} {}/{stream}/{path}", self.region).parse().ok());
-        let needed = on_path.unwrap_or_else(|| Grant::new(right, self.region, stream));
+        self.lack_of(on_path.unwrap_or_else(|| Grant::new(right, self.region, stream)))
+    }
+
+    /// Whether all that the request may change in a log comes from grants to append.
+    pub(crate) fn only_appends_to(&self, log: &str) -> bool {
+        !self.are_grants_off && self.grants().is_some_and(|grants| grants.only_append_to(self.region, log))
+    }
+
+    /// Checks that a grant to append covers a subject.
+    pub(crate) fn check_append(&self, log: &str, subject: &str) -> Result<(), AccessError> {
+        if self.grants().is_some_and(|grants| grants.allow_append(self.region, log, subject)) {
+            return Ok(());
+        }
+        // Not every token fits into a grant.
+        let on_log = format!("append {}/{log}", self.region);
+        let first_token = subject.split('.').next().unwrap_or_default();
+        let needed = format!("{on_log}/{first_token}").parse::<Grant>().or_else(|_| on_log.parse());
+        Err(self.lack_of(needed.unwrap_or_else(|_| Grant::new(Right::Write, self.region, log))))
+    }
+
+    fn lack_of(&self, needed: Grant) -> AccessError {
         match self.holder {
             Holder::Member(member) => AccessError::Host { name: member.name.clone(), needed },
             Holder::Credential(id, credential) => AccessError::Credential { id, label: credential.label.clone(), needed },

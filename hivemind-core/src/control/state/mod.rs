@@ -46,6 +46,7 @@ use crate::wire::access::AdmissionPolicy;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::ephemeral::refuse_votes;
 use crate::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
+use crate::wire::feature::HOSTS_2;
 use crate::wire::feature_hold;
 use crate::wire::member_info::MemberInfo;
 use admission::{AdmissionState, NewToken};
@@ -135,7 +136,7 @@ impl ReplicatedState {
                 admission.create_token(NewToken { id: *id, label, permissions, ttl: *ttl, uses: *uses, forget_after: None }, now)
             }
             ControlOperation::CreateEphemeralToken { id, label, permissions, ttl, uses, forget_after } => {
-                cluster_state.require_feature(command.required_feature())?;
+                cluster_state.require_feature(Some(HOSTS_2))?;
                 cluster_state.require_feature(permissions.grants.required_feature())?;
                 let forget_after = Some(*forget_after);
                 admission.create_token(NewToken { id: *id, label, permissions, ttl: *ttl, uses: *uses, forget_after }, now)

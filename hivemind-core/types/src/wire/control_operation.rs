@@ -422,6 +422,13 @@ impl ControlOperation {
             Self::CreateCredential { credential: Credential { grants, .. }, .. } | Self::ChangeCredential { grants, .. } => {
                 grants.required_feature()
             }
+            // Version 0.1.2 knows these operations, but could not decode their grants.
+            Self::CreateEphemeralToken { permissions: NodePermissions { grants, .. }, .. }
+            | Self::IssueCredential { credential: Credential { grants, .. }, .. }
+                if grants.required_feature() == Some(feature::V0_1_3) =>
+            {
+                Some(feature::V0_1_3)
+            }
             Self::CreateEphemeralToken { .. } | Self::ForgetHost { .. } | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
             Self::CreateStateMachine { .. } | Self::DeclareStateMachines { .. } | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
             Self::MarkCutOff { .. } => Some(feature::SITES),

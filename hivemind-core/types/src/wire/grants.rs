@@ -41,6 +41,9 @@ impl fmt::Display for Right {
 ///
 /// With the feature `sessions`, there are two more forms. `write global/kv/shop` is about the key `shop` and all below it. `register web`
 /// permits the registration of this service on any host.
+///
+/// With the feature `v0-1-3`, `append global/engine/aurora` only permits new records in the log `engine`, with the subject `aurora` or one
+/// that begins with `aurora.`. Without the last part, it permits all subjects.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Grant {
     region: Pattern,
@@ -55,10 +58,23 @@ struct Pattern(Arc<str>);
 
 /// The text is not a valid [`Grant`]. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("`{}` is not a grant; write a right and a stream, for example `write global/orders`, `read global/kv/shop` for a path, or `read */*` for all streams", text.escape_debug())]
+#[error("`{}` is not a grant; {}", text.escape_debug(), advice_for(text))]
 pub struct GrantError {
     /// The text.
     text: String,
+}
+
+fn advice_for(text: &str) -> &'static str {
+    if text.starts_with("append") {
+        "write a log and the first tokens of its subjects, without a wildcard or a final dot, for example `append global/engine/aurora`"
+    } else {
+        "write a right and a stream, for example `write global/orders`, `read global/kv/shop` for a path, or `read */*` for all streams"
+    }
+}
+
+/// Whether a subject or key is `prefix`, or continues it with a separator.
+fn begins_with_tokens(text: &str, prefix: &str, separator: char) -> bool {
+    text.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with(separator))
 }
 
 impl Pattern {
@@ -68,6 +84,8 @@ impl Pattern {
 
     /// Takes the place of the region in a grant to register a service. No region has this name.
     const REGISTER: &str = ":register";
+    /// Precedes the region in a grant to append. The result matches no region, so the grant gives none of the other rights.
+    const APPEND: &str = ":append:";
 
     /// Any form that a grant can contain.
     fn decode(text: &str) -> Option<Self> {
@@ -77,7 +95,7 @@ impl Pattern {
                 Pattern::new(table).map(|_| Pattern(text.into()))
             }
             _ if text == Self::REGISTER => Some(Pattern(text.into())),
-            _ => Pattern::new(text),
+            _ => Pattern::new(text.strip_prefix(Self::APPEND).unwrap_or(text)).map(|_| Pattern(text.into())),
         }
     }
 
@@ -106,6 +124,31 @@ impl From<Pattern> for String {
     }
 }
 
+/// Where a grant permits appending. The region and the log can be `*`.
+#[derive(Clone, Copy)]
+struct AppendScope<'a> {
+    region: &'a str,
+    log: &'a str,
+    /// The first tokens of the subjects. `None`: all subjects.
+    prefix: Option<&'a str>,
+}
+
+impl AppendScope<'_> {
+    fn has_log(self, region: &str, log: &str) -> bool {
+        [region, Pattern::ALL].contains(&self.region) && [log, Pattern::ALL].contains(&self.log)
+    }
+
+    fn includes(self, other: AppendScope<'_>) -> bool {
+        let has_subjects = self.prefix.is_none_or(|prefix| other.prefix.is_some_and(|other| begins_with_tokens(other, prefix, '.')));
+        self.has_log(other.region, other.log) && has_subjects
+    }
+
+    /// A prefix with an empty token would match no subject.
+    fn is_valid(self) -> bool {
+        self.prefix.is_none_or(|prefix| prefix.split('.').all(|token| !token.is_empty()))
+    }
+}
+
 impl Grant {
     /// A right on one stream.
     pub fn new(right: Right, region: &str, stream: &str) -> Self {
@@ -125,7 +168,24 @@ impl Grant {
 
     /// Whether it is about a path in a table.
     pub fn has_path(&self) -> bool {
-        self.stream.0.contains('/')
+        self.stream.0.contains('/') && !self.only_appends()
+    }
+
+    /// Whether it has the form `append …`.
+    pub fn only_appends(&self) -> bool {
+        self.region.0.starts_with(Pattern::APPEND)
+    }
+
+    fn append_scope(&self) -> Option<AppendScope<'_>> {
+        // `at_most` can take the right away.
+        if self.right < Right::Write {
+            return None;
+        }
+        let region = self.region.0.strip_prefix(Pattern::APPEND)?;
+        Some(match self.stream.0.split_once('/') {
+            Some((log, prefix)) => AppendScope { region, log, prefix: Some(prefix) },
+            None => AppendScope { region, log: &self.stream.0, prefix: None },
+        })
     }
 
     fn allows(&self, right: Right, region: &str, stream: &str) -> bool {
@@ -133,8 +193,11 @@ impl Grant {
     }
 
     fn includes(&self, other: &Grant) -> bool {
+        if let Some(wanted) = other.append_scope() {
+            return self.allows(Right::Write, wanted.region, wanted.log) || self.append_scope().is_some_and(|own| own.includes(wanted));
+        }
         let has_region = self.region == other.region || (&*other.region.0 != Pattern::REGISTER && self.region.matches(&other.region.0));
-        let is_parent = other.stream.0.strip_prefix(&*self.stream.0).is_some_and(|rest| rest.starts_with('/'));
+        let is_parent = begins_with_tokens(&other.stream.0, &self.stream.0, '/');
         self.right >= other.right && has_region && (is_parent || self.stream.matches(&other.stream.0))
     }
 }
@@ -148,9 +211,15 @@ impl FromStr for Grant {
             if right == "register" {
                 return Pattern::new(scope).map(|_| Grant::new(Right::Write, Pattern::REGISTER, scope));
             }
-            let (region, stream) = scope.split_once('/').filter(|(_, stream)| *stream != Pattern::REGISTER)?;
+            let (region, stream) = scope.split_once('/').filter(|(_, stream)| !stream.starts_with(':'))?;
+            let region = Pattern::new(region)?;
+            let stream = Pattern::decode(stream)?;
+            if right == "append" {
+                let grant = Grant::new(Right::Write, &format!("{}{}", Pattern::APPEND, region.0), &stream.0);
+                return grant.append_scope()?.is_valid().then_some(grant);
+            }
             let right = Right::ALL.into_iter().find(|known| known.name() == right)?;
-            Some(Grant { region: Pattern::new(region)?, stream: Pattern::decode(stream)?, right })
+            Some(Grant { region, stream, right })
         };
         parsed().ok_or_else(|| GrantError { text: text.chars().take(2 * Pattern::MAX_LEN).collect() })
     }
@@ -160,6 +229,9 @@ impl fmt::Display for Grant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if &*self.region.0 == Pattern::REGISTER {
             return write!(f, "register {}", self.stream.0);
+        }
+        if let Some(region) = self.region.0.strip_prefix(Pattern::APPEND) {
+            return write!(f, "append {region}/{}", self.stream.0);
         }
         write!(f, "{} {}/{}", self.right, self.region.0, self.stream.0)
     }
@@ -234,6 +306,17 @@ impl Grants {
         self.iter().any(|grant| &*grant.region.0 == Pattern::REGISTER && grant.stream.matches(service))
     }
 
+    /// Whether a grant of the form `append …` is about this log, and no other one permits writing to it.
+    pub fn only_append_to(&self, region: &str, log: &str) -> bool {
+        self.iter().filter_map(Grant::append_scope).any(|scope| scope.has_log(region, log)) && !self.allow(Right::Write, region, log)
+    }
+
+    /// Whether a grant of the form `append …` permits a record with this subject.
+    pub fn allow_append(&self, region: &str, log: &str, subject: &str) -> bool {
+        let wanted = AppendScope { region, log, prefix: Some(subject) };
+        self.iter().filter_map(Grant::append_scope).any(|scope| scope.includes(wanted))
+    }
+
     /// Whether a grant is about this stream by its name, and not through `*`.
     pub fn name_stream(&self, region: &str, stream: &str) -> bool {
         self.in_region(Right::Read, region).any(|grant| &*grant.stream.0 == stream)
@@ -246,6 +329,9 @@ impl Grants {
 
     /// The feature without which a member could not decode these grants.
     pub fn required_feature(&self) -> Option<&'static str> {
+        if self.iter().any(Grant::only_appends) {
+            return Some(super::feature::V0_1_3);
+        }
         self.iter()
             .any(|grant| Pattern::new(&grant.region.0).and(Pattern::new(&grant.stream.0)).is_none())
             .then_some(super::feature::SESSIONS)
@@ -274,6 +360,7 @@ impl From<Grants> for Vec<Grant> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::codec;
 
     fn grants(texts: &[&str]) -> Grants {
         Grants::new(texts.iter().map(|text| text.parse().expect("a valid grant"))).expect("few grants")
@@ -298,6 +385,24 @@ mod tests {
     }
 
     #[test]
+    fn a_grant_to_append_covers_whole_tokens_and_gives_no_other_right() {
+        let ship = grants(&["append */engine/aurora"]);
+        assert_eq!(ship.names(), ["append */engine/aurora"]);
+        assert_eq!(codec::decode::<Grants, 100>(&codec::encode(&ship)).unwrap(), ship);
+        let subjects = ["aurora", "aurora.speed", "aurora2.speed", "aurora/x", "x.aurora"];
+        assert_eq!(subjects.map(|subject| ship.allow_append("eu", "engine", subject)), [true, true, false, false, false]);
+        assert!(!ship.allow_append("eu", "engine2", "aurora"));
+        assert_eq!(grants(&["append */*"]).in_region(Right::Read, "eu").count(), 0);
+
+        for wider in ["write */engine", "append */*", "append */engine"] {
+            assert!(grants(&[wider]).include(&ship) && !ship.include(&grants(&[wider])), "{wider}");
+        }
+        for other in ["read */*", "write eu/*", "write */engine/aurora", "append */engine/aurora.speed", "register *"] {
+            assert!(!grants(&[other]).include(&ship), "{other}");
+        }
+    }
+
+    #[test]
     fn texts_that_are_not_grants_are_refused() {
         for text in [
             "",
@@ -311,6 +416,13 @@ mod tests {
             "read */*/*",
             "read eu*/kv",
             "read */K",
+            "read global/:append:kv",
+            "write :append:global/engine",
+            "append global",
+            "append global/engine/",
+            "append global/engine/aurora.",
+            "append global/engine/aurora.>",
+            "append global/engine/aurora*",
         ] {
             assert!(text.parse::<Grant>().is_err(), "{text:?}");
         }

@@ -80,12 +80,20 @@ fn grant_in_words(grant: &str) -> Option<String> {
         "register" if scope == "*" => return Some("register any service, with its health checks, on any host".into()),
         "register" => return Some(format!("register the service {scope}, with its health checks, on any host")),
         "read" => "read",
+        "append" => "only add records to",
         "write" | "admin" => "read, change and delete",
         _ => return None,
     };
     let (region, stream) = scope.split_once('/')?;
     let includes_runs = right != "read" && matches!(region, "*" | "global") && matches!(stream, "*" | "runs");
     let region = if region == "*" { "all regions".to_owned() } else { format!("the region {region}") };
+    if right == "append" {
+        return Some(match stream.split_once('/') {
+            Some((log, prefix)) => format!("{verbs} the log {log} in {region}, with the subject {prefix} or those below it"),
+            None if stream == "*" => format!("{verbs} all logs in {region}"),
+            None => format!("{verbs} the log {stream} in {region}"),
+        });
+    }
     let records = match stream.split_once('/') {
         Some((table, path)) => return Some(format!("{verbs} the key {path} and those below it, in the table {table} of {region}")),
         None if stream == "*" => "all keys and records".to_owned(),

@@ -30,17 +30,14 @@ pub(super) fn right_of(request: &RequestContext, view: &View) -> Option<Right> {
 async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let (state, right, everything) = (&view.cluster_state, right_of(request, &view), Grants::everything());
-    let grants = match &request.credential {
-        _ if !state.are_grants_on() => Some(&everything),
-        Some(credential) => state.credentials().get(&credential.id).map(|credential| &credential.grants),
-        None => view.member(view.node).map(|own| &own.grants),
-    };
+    let grants = if state.are_grants_on() { request.grants(&view) } else { Some(&everything) };
     // Without a credential, the right limits the grants of the host.
     let limit = right.filter(|_| request.credential.is_none()).unwrap_or(Right::Admin);
+    let usable = grants.iter().flat_map(|grants| grants.iter()).filter(|grant| limit >= Right::Write || !grant.only_appends());
     let body = OwnAccess {
         name: RegionAccess::new(request).client.author().to_string(),
         right: right.map(|right| right.to_string()),
-        grants: grants.iter().flat_map(|grants| grants.iter()).map(|grant| grant.at_most(limit).to_string()).collect(),
+        grants: usable.map(|grant| grant.at_most(limit).to_string()).collect(),
         manages_hosts: right == Some(Right::Admin) && (state.is_voter(view.node) || request.headers.contains_key(header::AUTHORIZATION)),
         lite: request.app.lite.is_some(),
     };

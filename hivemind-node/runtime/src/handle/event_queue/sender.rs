@@ -168,7 +168,9 @@ impl Sender {
                 return self.node.region(RegionName::GLOBAL).create_stream(EVENTS, StreamConfig::events()).await.map(drop);
             }
             Refusal::BodyTooLarge { .. } => run.len() == 1,
-            Refusal::NoSuchStream { .. } | Refusal::Denied(AccessError::UnknownCredential | AccessError::Credential { .. }) => true,
+            Refusal::NoSuchStream { .. } | Refusal::Denied(AccessError::UnknownCredential) => true,
+            // A grant to append may cover some of the subjects.
+            Refusal::Denied(AccessError::Credential { needed, .. }) if !needed.only_appends() => true,
             _ => run.iter().all(|entry| entry.event.subject == run[0].event.subject),
         };
         if !concerns_all {

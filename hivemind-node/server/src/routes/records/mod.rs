@@ -278,7 +278,16 @@ impl<'a> RegionAccess<'a> {
     /// The id by which a region recognizes a repeated write of these records, also without `records-3`. `None` without an `Idempotency-Key`.
     pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Option<u128> {
         let key = idempotency_key(&self.request.headers).ok()??;
+        // The region takes no such id from this client. The receipt of its request, which belongs to its sender, prevents a second write.
+        if self.client.retry().is_some() && self.only_appends_to(stream) {
+            return None;
+        }
         Some(batch_id([self.sender().as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode_exact(&records)]))
+    }
+
+    fn only_appends_to(&self, log: &StreamName) -> bool {
+        let Some(view) = self.request.app.handle.view() else { return false };
+        self.request.grants(&view).is_some_and(|grants| grants.only_append_to(self.client.region(), log.as_str()))
     }
 
     /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.
