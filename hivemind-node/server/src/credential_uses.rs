@@ -8,6 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use hivemind_core::cluster_state::{CredentialTable, KnownCredential};
 use hivemind_core::ids::{Digest256, NodeName};
 use hivemind_core::time::Timestamp;
+use hivemind_core::wire::credential_terms::MAX_FORMER_SECRETS;
 use hivemind_runtime::NodeHandle;
 use serde::{Deserialize, Serialize};
 
@@ -124,9 +125,9 @@ impl CredentialUses {
     }
 }
 
-/// The hashes of the current secret and of the former ones.
+/// The hashes of the current secret and of the last former ones, which include all that work.
 fn secrets(known: KnownCredential<'_>) -> impl Iterator<Item = Digest256> {
-    known.terms.former_secrets.iter().map(|former| former.hash).chain([known.credential.hash])
+    known.terms.former_secrets.iter().rev().take(MAX_FORMER_SECRETS).map(|former| former.hash).chain([known.credential.hash])
 }
 
 #[cfg(test)]

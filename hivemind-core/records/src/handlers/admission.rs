@@ -164,8 +164,9 @@ impl<'a> Admission<'a> {
             Operation::WriteQueued { batch } if !access.is_from_queue_of(&batch.host) => Err(GroupOutcome::Invalid),
             Operation::WriteQueued { batch } if batch.events.is_empty() && batch.author.len() <= MAX_AUTHOR_BYTES => Ok(()),
             Operation::WriteQueued { batch } => {
+                let access = &access.for_queue();
                 batch.check_sendable(access).map_err(denied)?;
-                self.admit(&batch.to_write())
+                Admission { access, ..*self }.admit(&batch.to_write())
             }
             // That right also allows shorter limits for all streams.
             Operation::ConfirmDate { .. } => access.check(Right::Write, "*").map_err(denied),

@@ -23,6 +23,7 @@ const SMALL_STREAM_BYTES: u64 = 4 << 20;
 pub const MEMORY_LIMIT: u64 = 256 << 20;
 
 /// Compares the sizes of the streams with the settings and the disks.
+#[derive(Clone, Copy)]
 pub(crate) struct Room<'a> {
     streams: &'a Streams,
     /// `None` if the region is only in memory.

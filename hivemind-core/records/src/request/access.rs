@@ -6,6 +6,9 @@
 //! A request without a credential has the rights of the member that sent it. A program with a credential can use any member: the
 //! member passes the secret on, and the request has only the rights of the credential.
 //!
+//! After an ordinary rotation and its overlap, the former secret has one use left: it delivers queued events. Their host must still present
+//! the secret itself. Every member knows the id and the hash of a credential, so these prove nothing.
+//!
 //! While the grants of the cluster are off, every member and every known credential has all rights on all streams.
 
 use std::collections::BTreeSet;
@@ -45,6 +48,8 @@ enum Holder<'a> {
 #[derive(Clone, Copy)]
 pub struct Access<'a> {
     holder: Holder<'a>,
+    /// See [`CredentialTable::find_rotated`]. The holder is unknown then.
+    rotated: Option<CredentialId>,
     /// The name of the region that has the data.
     region: &'a str,
     /// Verifies signatures. Only the leader's check of a command has it.
@@ -92,7 +97,7 @@ fn ways_to(grant: &Grant) -> &'static str {
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None, origin: None };
+    pub const FULL: Access<'static> = Access { holder: Holder::Internal, rotated: None, region: "", are_grants_off: false, keys: None, origin: None };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {
@@ -118,6 +123,11 @@ impl Access<'_> {
         let (rules, _) = self.origin?;
         let known = rules.credentials.get(id).filter(|known| known.is_active)?;
         Some(Access { holder: Holder::Credential(id, known.credential), ..*self })
+    }
+
+    /// The rights for events from the queue of a host.
+    pub(crate) fn for_queue(&self) -> Self {
+        self.rotated.and_then(|id| self.of_credential(id)).unwrap_or(*self)
     }
 
     /// Whether a request in the name of this author may do everything in the region. Anonymous clients only borrow the grants of their host.
@@ -392,18 +402,22 @@ impl AccessRules {
 
     /// The rights of a request that `node` sent. `None`: this node does not know the member yet.
     pub fn access(&self, node: NodeId, secret: Option<&PresentedSecret>) -> Option<Access<'_>> {
-        let holder = match secret {
-            None => Holder::Member(self.members.get(&node)?),
-            Some(secret) => match self.credentials.find_valid(&secret.hash(), self.now) {
-                // It has no grants, and gets none if they are switched off.
-                Some(known) if known.terms.is_for_monitoring => {
-                    let holder = Holder::Credential(known.id, known.credential);
-                    return Some(Access { holder, region: &self.region, are_grants_off: false, keys: None, origin: Some((self, node)) });
-                }
-                Some(known) => Holder::Credential(known.id, known.credential),
-                None => Holder::UnknownCredential,
-            },
+        let unknown = Access {
+            holder: Holder::UnknownCredential,
+            rotated: None,
+            region: &self.region,
+            are_grants_off: self.are_grants_off,
+            keys: None,
+            origin: Some((self, node)),
         };
-        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None, origin: Some((self, node)) })
+        let Some(hash) = secret.map(PresentedSecret::hash) else {
+            return Some(Access { holder: Holder::Member(self.members.get(&node)?), ..unknown });
+        };
+        let Some(known) = self.credentials.find_valid(&hash, self.now) else {
+            return Some(Access { rotated: self.credentials.find_rotated(&hash, self.now), ..unknown });
+        };
+        // A credential for monitoring has no grants, and gets none if they are switched off.
+        let are_grants_off = self.are_grants_off && !known.terms.is_for_monitoring;
+        Some(Access { holder: Holder::Credential(known.id, known.credential), are_grants_off, ..unknown })
     }
 }

@@ -8,9 +8,9 @@ use crate::control_outcome::ControlRefusal;
 use crate::ids::Digest256;
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialChange, CredentialId, MAX_CREDENTIALS, Right};
-use crate::wire::credential_terms::{CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_LIFETIME, Period};
+use crate::wire::credential_terms::{CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_KEPT_SECRETS, MAX_LIFETIME, Period};
 use crate::wire::event::{Event, EventDetail};
-use crate::wire::feature::CREDENTIALS_2;
+use crate::wire::feature::{CREDENTIALS_2, V0_1_3};
 use crate::wire::feature_hold::held_feature;
 use crate::wire::grants::Grants;
 
@@ -102,12 +102,14 @@ pub(super) fn rotate(
     for former in &mut terms.former_secrets {
         former.overlap.end = former.overlap.end.min(overlap.end);
     }
-    if terms.former_secrets.len() > MAX_FORMER_SECRETS {
-        let Some(ended) = terms.former_secrets.iter().position(|former| !former.is_valid(now)) else {
-            return Err(invalid(format!(
-                "{MAX_FORMER_SECRETS} former secrets still work; wait for their end, or rotate without an overlap"
-            )));
-        };
+    if terms.former_secrets.iter().filter(|former| former.is_valid(now)).count() > MAX_FORMER_SECRETS {
+        return Err(invalid(format!("{MAX_FORMER_SECRETS} former secrets still work; wait for their end, or rotate without an overlap")));
+    }
+    // After a rotation without an overlap, no former secret delivers queued events any more.
+    let serves_queues = cluster_state.has_feature(V0_1_3) && !overlap.length().is_zero();
+    let kept = if serves_queues { MAX_KEPT_SECRETS } else { MAX_FORMER_SECRETS };
+    while terms.former_secrets.len() > kept {
+        let ended = terms.former_secrets.iter().position(|former| !former.is_valid(now)).expect("not all of them work");
         terms.former_secrets.remove(ended);
     }
     replace_terms(cluster_state, known, hash, terms, now)

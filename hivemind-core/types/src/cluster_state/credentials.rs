@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::Digest256;
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialChange, CredentialId, MAX_CREDENTIALS};
-use crate::wire::credential_terms::{CredentialTerms, MAX_FORMER_SECRETS};
+use crate::wire::credential_terms::{CredentialTerms, MAX_KEPT_SECRETS};
 use crate::wire::event::EventDetail;
 use crate::wire::imbl_serde;
 
@@ -115,6 +115,15 @@ impl CredentialTable {
         status.is_valid().then_some(known)
     }
 
+    /// The credential whose queued events a secret still delivers, although its overlap is over. Their host may have been away since
+    /// before the rotation.
+    #[doc(hidden)]
+    pub fn find_rotated(&self, hash: &Digest256, now: Timestamp) -> Option<CredentialId> {
+        let (known, status) = self.find(hash, now)?;
+        let delivers = status == SecretStatus::Replaced && known.terms.was_replaced_with_overlap(hash) && !known.terms.is_for_monitoring;
+        delivers.then_some(known.id)
+    }
+
     /// A credential with an end that has come, and that the log does not have yet.
     pub fn first_with_due_end(&self, now: Timestamp) -> Option<CredentialId> {
         let (id, _) = self.additions.terms.iter().find(|(id, terms)| terms.has_due_end(now) && self.is_active(**id))?;
@@ -172,7 +181,7 @@ impl CredentialTable {
         let CredentialAdditions { expired, terms } = &self.additions;
         expired.len() <= MAX_EXPIRED
             && expired.keys().all(|id| !self.is_active(*id))
-            && terms.iter().all(|(id, terms)| self.get(*id).is_some() && terms.former_secrets.len() <= MAX_FORMER_SECRETS)
+            && terms.iter().all(|(id, terms)| self.get(*id).is_some() && terms.former_secrets.len() <= MAX_KEPT_SECRETS)
     }
 }
 

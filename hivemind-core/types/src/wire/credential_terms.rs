@@ -12,8 +12,11 @@ use crate::time::Timestamp;
 
 /// The maximum lifetime of a credential, and the maximum overlap of a rotation: 3,660 days.
 pub const MAX_LIFETIME: Duration = Duration::from_hours(3660 * 24);
-/// The maximum number of former secrets of one credential.
+/// The maximum number of former secrets of one credential that work at once.
 pub const MAX_FORMER_SECRETS: usize = 4;
+/// The maximum number of former secrets that a credential keeps with the feature `v0-1-3`. The queue of an absent host may hold any of them.
+#[doc(hidden)]
+pub const MAX_KEPT_SECRETS: usize = 64;
 
 /// The time in which something is valid, by the log clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +49,7 @@ pub struct FormerSecret {
     pub hash: Digest256,
     /// The time in which it works beside the new one.
     pub overlap: Period,
-    /// Whether the log has the end of the overlap. The secret stays known, so that a refusal can name its credential.
+    /// Whether the log has the end of the overlap. The secret stays known, for queued events and for the text of a refusal.
     pub has_ended: bool,
 }
 
@@ -68,7 +71,7 @@ impl FormerSecret {
 pub struct CredentialTerms {
     /// `None`: it does not expire.
     pub lifetime: Option<Period>,
-    /// At most [`MAX_FORMER_SECRETS`], the oldest first.
+    /// The oldest first. At most [`MAX_FORMER_SECRETS`] of them work.
     pub former_secrets: Vec<FormerSecret>,
     /// Whether it reads metrics and lists of targets, and nothing else. It has no right and no grants.
     pub is_for_monitoring: bool,
@@ -82,6 +85,12 @@ impl CredentialTerms {
     /// Whether the lifetime is over at this time.
     pub fn has_expired(&self, now: Timestamp) -> bool {
         self.lifetime.is_some_and(|lifetime| lifetime.end <= now)
+    }
+
+    /// Whether this is a former secret, and each rotation since had an overlap. One without it is the answer to a theft.
+    pub(crate) fn was_replaced_with_overlap(&self, hash: &Digest256) -> bool {
+        let mut ordinary = self.former_secrets.iter().rev().take_while(|former| !former.overlap.length().is_zero());
+        ordinary.any(|former| former.hash == *hash)
     }
 
     /// Whether the lifetime is over, or an overlap whose end the log does not have yet.
