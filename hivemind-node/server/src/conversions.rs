@@ -5,9 +5,10 @@ use std::io::{Cursor, Write as _};
 
 use axum::body::Bytes;
 use axum::http::HeaderValue;
-use hivemind_api::model::MemberRef;
+use hivemind_api::model::{Credential, MemberRef, Right};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
+use hivemind_core::wire::access::{self, CredentialId};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_pki::Fingerprint;
 pub(super) use hivemind_services::catalog::{state, voting_status};
@@ -16,6 +17,15 @@ use serde::Serialize;
 
 pub(super) fn member_ref(view: &View, node: NodeId) -> MemberRef {
     MemberRef { id: node.to_string(), name: view.cluster_state.member(node).map(|member| member.name.to_string()) }
+}
+
+pub(super) fn credential_json(id: CredentialId, credential: &access::Credential) -> Credential {
+    let right = credential.right.map(|right| match right {
+        access::Right::Read => Right::Read,
+        access::Right::Write => Right::Write,
+        access::Right::Admin => Right::Admin,
+    });
+    Credential { id: id.to_string(), label: credential.label.to_string(), right, grants: credential.grants.names() }
 }
 
 pub(super) fn member_ref_of(member: &MemberInfo) -> MemberRef {

@@ -11,7 +11,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::grants::Grants;
+use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_runtime::ReadError;
 use hivemind_services::catalog::{Catalog, SharedCatalog, is_collecting};
 use serde::Serialize;
@@ -90,6 +90,15 @@ pub(super) fn no_room() -> ApiError {
 }
 
 impl RequestContext {
+/// The right of the client, apart from its grants.
+pub(super) fn right(&self, view: &View) -> Option<Right> {
+    match (&self.credential, self.client) {
+        (Some(credential), _) => view.cluster_state.credentials().get(&credential.id)?.right,
+        (None, ClientAddr::Unix(_)) => Some(Right::Admin),
+        (None, client) => self.app.anonymous(client, &self.headers).0.right(),
+    }
+}
+
     /// The grants of the credential, or else those of this host.
     pub(super) fn grants<'v>(&self, view: &'v View) -> Option<&'v Grants> {
         match &self.credential {

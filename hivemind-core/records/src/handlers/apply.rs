@@ -142,6 +142,7 @@ impl Applier<'_> {
             }
             Operation::WriteQueued { batch } => return written(last.next(), queued_writes::apply(self.data, *batch, now)?),
             Operation::ReportQueue { host, length } => self.data.queues.set_length(&host, length, now),
+            Operation::ReportQueueCredential { host, credential } => self.data.queues.add_credential(&host, credential, now),
             Operation::BeginRules { rules } => self.data.begin_rules(rules),
             Operation::BeginTerm {} => self.data.postpone(if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) }),
             Operation::NoteClockJump { from } => self.note_clock_jump(before, from, now),

@@ -11,7 +11,7 @@ use crate::model::{
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::KeyRights;
-use crate::request::queries::IsFetchUseful;
+use crate::request::queries::{IsFetchUseful, QueueCredentials};
 use crate::request::runs::RunQuery;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply};
 use crate::state::data::RegionData;
@@ -269,6 +269,7 @@ impl<'a> Reader<'a> {
             }
             Query::OwnEvent { subject } => Reply::OwnEvent(host_events::own_event(self.streams, subject, access)?),
             Query::OwnSessions {} => Reply::OwnSessions(self.data.sessions.of_host(access)),
+            Query::QueueCredentials {} => Reply::to::<QueueCredentials>(&self.data.queues.credentials()),
             Query::Queues {} => Reply::Queues(self.data.queues.reports()),
             Query::Streams {} => Reply::Streams(self.streams.statuses().filter(|status| may_read(&status.name).is_ok()).collect()),
             Query::Consumers { stream } => Reply::Consumers(self.streams.find(stream)?.consumer_statuses()),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Right;
 use smallvec::SmallVec;
 use smol_str::SmolStr;
@@ -13,7 +14,7 @@ use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
 use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
-use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
+use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, QUEUE_CREDENTIALS, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
@@ -162,6 +163,11 @@ requests! {
     /// Notes the length of a host's queue.
     ReportQueue { host: NodeName, length: QueueLength } -> () {
         wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
+    }
+
+    /// Notes that the queue of a host has stored the secret of a credential. That gives the host no right.
+    ReportQueueCredential { host: NodeName, credential: CredentialId } -> () {
+        wire: 20, features: QUEUE_CREDENTIALS, right: OwnRules, retry: Idempotent
     }
 
     /// The region uses these rules and their format from now on.

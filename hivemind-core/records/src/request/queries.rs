@@ -13,8 +13,8 @@ use super::browse::{ChangeQuery, Changes, Folder};
 use super::declaration::NeededRight::{On, OwnRules};
 use super::declaration::requests;
 use super::entries::{Entries, EntryQuery};
-use super::features::{LINES, NONE, PACED, SESSIONS, VERSIONS};
-use super::queue::QueueReport;
+use super::features::{LINES, NONE, PACED, QUEUE_CREDENTIALS, SESSIONS, VERSIONS};
+use super::queue::{CredentialsByHost, QueueReport};
 use super::reply_parts::{Loss, Page, Readiness};
 use super::retry::{RequestKey, RequestStep};
 use super::runs::RunChanges;
@@ -169,6 +169,11 @@ requests! {
     OwnSessions {} -> Vec<SessionId> {
         // A host asks only regions whose voters all have a site, so they know it even before the feature `sites`.
         wire: released, features: VERSIONS, right: OwnRules, retry: Never
+    }
+
+    /// The credentials whose secrets the queues of hosts have stored.
+    QueueCredentials {} -> CredentialsByHost {
+        wire: 20, features: QUEUE_CREDENTIALS, right: OwnRules, retry: Never
     }
 
     /// What hosts have reported about their queues.

@@ -1,13 +1,18 @@
 //! The batches and reports that hosts send from their queues.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::access::CredentialId;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{NewRecord, StreamName, Subject};
+
+/// The credentials that hosts have reported for their queues. Hosts without any are missing.
+pub(crate) type CredentialsByHost = BTreeMap<NodeName, Vec<CredentialId>>;
 
 /// An event that has waited on a host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -135,7 +135,7 @@ fn hash_of_shared(data: &RegionData) -> u64 {
     // Snapshots under earlier rules do not have these, so a restart forgets them.
     let guarantees = (streams.rules() >= Rules::Paced).then(|| {
         let protected_logs: Vec<&StreamName> = protected_logs.names.iter().collect();
-        hash_of(&(&sessions.owners, protected_logs, receipts.content_hash(), queues, streams.clock_jumps()))
+        hash_of(&(&sessions.owners, protected_logs, receipts.content_hash(), queues, queues.credentials(), streams.clock_jumps()))
     });
     hash_of(&(streams.names(), counters, &sessions.terms, runs, batches, guarantees))
 }

@@ -1,4 +1,4 @@
-//! The events that hosts have queued, and the lengths of their queues.
+//! The events that hosts have queued, and what they report about their queues.
 //!
 //! A host gives each event an id. The ids of one process are consecutive, and begin at a random number. The region remembers the ranges of
 //! ids that it has written, by the name of the host. They depend neither on time nor on the records, so a host can repeat a batch at any time.
@@ -7,16 +7,19 @@ use std::ops::Range;
 
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::imbl_serde;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use crate::request::queue::{QueueLength, QueueReport};
+use crate::request::queue::{CredentialsByHost, QueueLength, QueueReport};
 
 /// The maximum number of hosts. Beyond it, the host that was silent for the longest time is forgotten.
 const MAX_HOSTS: usize = 20_000;
 /// The maximum number of ranges of one host. It repeats only its last batches, which are in the newest range.
 const MAX_RANGES: usize = 64;
+/// The maximum number of credentials of one host. Beyond it, the one with the oldest report is forgotten.
+const MAX_CREDENTIALS: usize = 256;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct HostQueue {
@@ -24,6 +27,9 @@ struct HostQueue {
     written: Vec<Range<u128>>,
     length: QueueLength,
     heard: Timestamp,
+    /// They stay after the delivery, because the host queues further events while it cannot report. A snapshot has them in a later part.
+    #[serde(skip)]
+    credentials: Vec<CredentialId>,
 }
 
 /// What a region knows about the queues of all hosts.
@@ -55,6 +61,26 @@ impl HostQueues {
 
     pub(crate) fn set_length(&mut self, host: &NodeName, length: QueueLength, now: Timestamp) {
         self.hear(host, now).length = length;
+    }
+
+    pub(crate) fn add_credential(&mut self, host: &NodeName, credential: CredentialId, now: Timestamp) {
+        let credentials = &mut self.hear(host, now).credentials;
+        credentials.retain(|known| *known != credential);
+        if credentials.len() >= MAX_CREDENTIALS {
+            credentials.remove(0);
+        }
+        credentials.push(credential);
+    }
+
+    pub(crate) fn credentials(&self) -> CredentialsByHost {
+        let with_credentials = self.0.iter().filter(|(_, queue)| !queue.credentials.is_empty());
+        with_credentials.map(|(host, queue)| (host.clone(), queue.credentials.clone())).collect()
+    }
+
+    pub(super) fn restore_credentials(&mut self, credentials: CredentialsByHost) {
+        for (host, credentials) in credentials {
+            self.0.entry(host).or_default().credentials = credentials;
+        }
     }
 
     pub(crate) fn reports(&self) -> Vec<QueueReport> {

@@ -12,7 +12,8 @@
 //!
 //! Once a host has used its queue, which needs the feature `sites`, formats 9 and 10 replace these. The [`HostQueues`] follow the guarantees.
 //!
-//! While the clock has [jumps](ClockJumps), which need the feature `v0-1-3`, formats 11 and 12 replace these. The jumps follow the queues.
+//! While the clock has [jumps](ClockJumps) or a queue has credentials, formats 11 and 12 replace these. Both need the feature `v0-1-3`, and
+//! follow the queues.
 
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
@@ -121,7 +122,7 @@ pub(crate) fn encode_part(region: &RegionData, progress: &mut Progress, budget: 
             Rules::First => FIRST_VERSION,
             Rules::Versions => UPGRADED_VERSION,
             Rules::Sessions => SESSIONS_VERSION,
-            Rules::Paced if !region.streams.clock_jumps().is_empty() => JUMPS_VERSION,
+            Rules::Paced if has_jumps_or_credentials(region) => JUMPS_VERSION,
             Rules::Paced if region.queues.is_empty() => PACED_VERSION,
             Rules::Paced => QUEUES_VERSION,
         };
@@ -156,7 +157,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
         Rules::First | Rules::Versions => MANIFEST_VERSION,
         // A repair can begin before the region has applied the command that begins the new rules.
         Rules::Sessions if !region.streams.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
-        Rules::Paced if !region.streams.clock_jumps().is_empty() => VERSION,
+        Rules::Paced if has_jumps_or_credentials(region) => VERSION,
         Rules::Sessions | Rules::Paced if region.queues.is_empty() => PACED_MANIFEST_VERSION,
         Rules::Sessions | Rules::Paced => QUEUES_MANIFEST_VERSION,
     };
@@ -201,6 +202,10 @@ fn take<T: DeserializeOwned, const LIMIT: usize>(bytes: &mut &[u8]) -> Result<T,
     Ok(value)
 }
 
+fn has_jumps_or_credentials(region: &RegionData) -> bool {
+    !region.streams.clock_jumps().is_empty() || !region.queues.credentials().is_empty()
+}
+
 fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
     region.streams.debug_assert_invariants();
     let rules = region.streams.rules();
@@ -231,6 +236,7 @@ fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
     }
     if version >= JUMPS_VERSION {
         codec::encode_into(region.streams.clock_jumps(), bytes);
+        codec::encode_into(&region.queues.credentials(), bytes);
     }
 }
 
@@ -267,8 +273,11 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     let (is_paced, removals): (bool, Vec<Removals>) =
         if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
     let guarantees: Guarantees = if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Guarantees::default() };
-    let queues = if version >= QUEUES_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { HostQueues::default() };
+    let mut queues: HostQueues = if version >= QUEUES_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { HostQueues::default() };
     let clock_jumps = if version >= JUMPS_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { ClockJumps::default() };
+    if version >= JUMPS_VERSION {
+        queues.restore_credentials(take::<_, MAX_HEAD_BYTES>(&mut rest)?);
+    }
     let mut removals = removals.into_iter();
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor::default();
@@ -366,6 +375,6 @@ mod tests {
         hivemind_types::testing::Format::new("region-snapshot-queues", QUEUES_MANIFEST_VERSION)
             .with::<HostQueues>("Queues")
             .assert_unchanged();
-        hivemind_types::testing::Format::new("region-snapshot-jumps", VERSION).with::<ClockJumps>("Jumps").assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-jumps", VERSION).with::<ClockJumps>("Jumps").with::<crate::request::queue::CredentialsByHost>("Credentials").assert_unchanged();
     }
 }

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::tokens::Credential;
+
 /// The events that a request has queued or dropped.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
@@ -29,12 +31,15 @@ pub struct HostQueue {
     pub set_aside: u64,
     /// When the last report or event of the host arrived, in milliseconds since 1970. A host without a link may have more by now.
     pub time_ms: u64,
+    /// The credentials whose secrets the queue holds or has held, as far as the host has reported. Only the right `admin` shows them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub credentials: Vec<Credential>,
 }
 
 impl HostQueue {
     /// The length with these fields.
     pub fn new(host: String, waiting: u64, set_aside: u64, time_ms: u64) -> Self {
-        HostQueue { host, waiting, set_aside, time_ms }
+        HostQueue { host, waiting, set_aside, time_ms, credentials: Vec::new() }
     }
 }
 

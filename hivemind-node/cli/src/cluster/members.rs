@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, Located, LocatedMembers,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, HostQueues, Located, LocatedMembers,
     MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, SiteBody,
     SiteResult, Status, VotingStatus,
 };
+use hivemind_client::routes;
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::region::RegionName;
@@ -428,12 +429,32 @@ pub(crate) async fn leave(client: &ApiClient, name: Option<&NodeName>, yes: bool
     printer.result(&result, |result| format!("{} has left the cluster\n", member_name(&result.member)))
 }
 
+/// Names the credentials that a thief finds in the queue of a host.
+async fn note_queued_secrets(client: &ApiClient, name: &NodeName, printer: &Printer) {
+    let found: Result<HostQueues, CliError> = client.get(&routes::queues().with("host", name)).await;
+    let queues = match found {
+        Ok(found) => found.queues,
+        Err(error) => {
+            printer.note(&format!("the credentials in the queue of {name} are unknown: {error}"));
+            Vec::new()
+        }
+    };
+    for credential in queues.iter().flat_map(|queue| &queue.credentials) {
+        printer.note(&format!(
+            "the queue of {name} may hold the secret of the credential {}; after a theft, run `hivemind credential rotate {} --overlap 0s`",
+            credential.label, credential.id
+        ));
+    }
+    printer.note(&format!("if {name} was stolen, replace all credentials of its programs: it cannot report those that it has queued offline"));
+}
+
 pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool, yes: bool, printer: &Printer) -> Result<(), CliError> {
     let token = if keep_token { "" } else { ", and so is the join token that admitted it" };
     confirm_at_terminal(yes, &format!("{name} is removed from the cluster. Its key is revoked for good{token}"), printer)?;
     let result: ActionResult =
         client.post(&format!("/api/v1/members/{name}/evict"), &ActionBody { keep_token, ..ActionBody::default() }).await?;
     printer.result(&result, |result| format!("evicted {} and revoked its key\n", member_name(&result.member)))?;
+    note_queued_secrets(client, name, printer).await;
     let Some(EvictedToken { id, usable, other_hosts }) = &result.token else { return Ok(()) };
     let id = short_id(id);
     if *usable {

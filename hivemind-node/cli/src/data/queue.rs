@@ -90,7 +90,12 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let row = |queue: &HostQueue| {
         vec![queue.host.clone(), queue.waiting.to_string(), queue.set_aside.to_string(), format_time(Some(queue.time_ms))]
     };
-    printer.data(&all, |all| table(&["HOST", "WAITING", "SET ASIDE", "LAST HEARD"], all.queues.iter().map(row)))
+    printer.data(&all, |all| table(&["HOST", "WAITING", "SET ASIDE", "LAST HEARD"], all.queues.iter().map(row)))?;
+    for queue in all.queues.iter().filter(|queue| !queue.credentials.is_empty()) {
+        let labels: Vec<&str> = queue.credentials.iter().map(|credential| credential.label.as_str()).collect();
+        printer.note(&format!("the queue of {} may hold the secrets of these credentials: {}", queue.host, labels.join(", ")));
+    }
+    Ok(())
 }
 
 async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {

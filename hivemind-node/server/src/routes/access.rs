@@ -4,13 +4,11 @@ use axum::http::header;
 use axum::response::Response;
 use hivemind_api::model::OwnAccess;
 use hivemind_client::NodeSide as _;
-use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_services::history::AdminRequest;
 
 use super::records::RegionAccess;
 use crate::api_error::ApiError;
-use crate::client_addr::ClientAddr;
 use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 
@@ -18,18 +16,9 @@ pub(super) const ROUTES: &[Route] = &[Operation::read_records::<OwnAccess>("/api
     .parameters(&[])
     .handled_by(|request| Box::pin(access(request)))];
 
-/// The right of the client, apart from its grants.
-pub(super) fn right_of(request: &RequestContext, view: &View) -> Option<Right> {
-    match (&request.credential, request.client) {
-        (Some(credential), _) => view.cluster_state.credentials().get(&credential.id)?.right,
-        (None, ClientAddr::Unix(_)) => Some(Right::Admin),
-        (None, client) => request.app.anonymous(client, &request.headers).0.right(),
-    }
-}
-
 async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let (state, right, everything) = (&view.cluster_state, right_of(request, &view), Grants::everything());
+    let (state, right, everything) = (&view.cluster_state, request.right(&view), Grants::everything());
     let grants = if state.are_grants_on() { request.grants(&view) } else { Some(&everything) };
     // Without a credential, the right limits the grants of the host.
     let limit = right.filter(|_| request.credential.is_none()).unwrap_or(Right::Admin);

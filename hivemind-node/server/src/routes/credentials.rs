@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions,
+    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialDetail, CredentialDetails, CredentialOptions,
     CredentialUse, FormerSecretEnd, LifetimeBody, NewCredential, RevokeResult, Right, RightsChange, RotationBody, WithDetail,
 };
 use hivemind_core::cluster_state::KnownCredential;
@@ -23,6 +23,7 @@ use super::changes::{
 };
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
+use crate::conversions::credential_json;
 use crate::credential_uses::Use;
 use crate::operation::{Operation, ResponseBody, Route};
 use crate::parameter::{Parameter, Rule};
@@ -100,15 +101,6 @@ fn detail_json(request: &RequestContext, view: &View, known: KnownCredential<'_>
         detail.former_secrets.push(FormerSecretEnd::new(former.overlap.end.0, uses.of_secret(former.hash).map(use_json)));
     }
     detail
-}
-
-fn credential_json(id: CredentialId, credential: &access::Credential) -> Credential {
-    let right = credential.right.map(|right| match right {
-        access::Right::Read => Right::Read,
-        access::Right::Write => Right::Write,
-        access::Right::Admin => Right::Admin,
-    });
-    Credential { id: id.to_string(), label: credential.label.to_string(), right, grants: credential.grants.names() }
 }
 
 fn parse_right(right: Right) -> access::Right {

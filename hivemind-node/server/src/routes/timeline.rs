@@ -12,7 +12,6 @@ use hivemind_core::time::Timestamp;
 use hivemind_services::timeline::{Journal, RecordChanges, Selection, is_observer};
 use tokio::time::{sleep, timeout_at};
 
-use super::access::right_of;
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::event_stream::{self, Closed, EventStreamWriter};
@@ -110,7 +109,7 @@ async fn timeline(request: &RequestContext, query: &TimelineQuery) -> Result<Res
 
 async fn journal_page(request: &RequestContext, selection: &Selection, now: Timestamp) -> Result<(Timeline, Source), ApiError> {
     let view = request.view()?;
-    if right_of(request, &view).is_none() {
+    if request.right(&view).is_none() {
         let missing = vec!["changes of hosts and services are missing, because the credential lacks the right `read`".to_owned()];
         return Ok((Timeline { missing, ..selection.empty_page(now) }, Source::Own(Arc::default(), 0)));
     }

@@ -72,6 +72,8 @@ pub(super) struct Caller {
 }
 
 /// A secret that is encrypted with the key of the node. Its hash would prove nothing to the voters, because each member knows that.
+///
+/// The key is in the same data folder. So this protects only a copy of the queue, and a thief of the host gets the secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SealedCredential {
     pub(super) id: CredentialId,

@@ -9,6 +9,7 @@ use hivemind_core::regions::GLOBAL;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
+use super::credential_reports::report_credentials;
 use super::region_queue::{Lengths, total};
 use crate::handle::NodeHandle;
 
@@ -30,7 +31,7 @@ impl Reports {
     }
 }
 
-/// Runs until the node has stopped.
+/// Also reports the credentials. Runs until the node has stopped.
 pub(super) async fn report_lengths(node: &NodeHandle, lengths: &mut watch::Receiver<Lengths>) {
     let host = node.status().machine.name;
     let Reports { confirmed, urgent } = &node.queues.reports;
@@ -50,6 +51,7 @@ pub(super) async fn report_lengths(node: &NodeHandle, lengths: &mut watch::Recei
     };
     tokio::select! {
         () = report => {}
+        () = report_credentials(node) => {}
         _ = node.stopped() => {}
     }
 }

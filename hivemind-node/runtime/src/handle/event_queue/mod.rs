@@ -1,5 +1,6 @@
 //! The events that programs have queued on this host. Each region has an [outbox](crate::outbox) for them, and a [sender].
 
+mod credential_reports;
 mod entry;
 mod length_reports;
 mod listing;
@@ -8,7 +9,7 @@ mod sender;
 mod shares;
 mod store;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -22,6 +23,7 @@ use hivemind_core::groups::AccessError;
 use hivemind_core::keys::hash;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, StreamName};
+use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, SITES};
 use hivemind_core::wire::region::RegionName;
@@ -53,6 +55,8 @@ pub(crate) struct Queues {
     storage: OnceLock<Storage>,
     regions: Mutex<BTreeMap<Arc<str>, Arc<RegionQueue>>>,
     lengths: watch::Sender<Lengths>,
+    /// The credentials whose secrets the queues have held since the start.
+    credentials: watch::Sender<BTreeSet<CredentialId>>,
     reports: Reports,
     tasks: TaskTracker,
 }
@@ -69,6 +73,7 @@ impl Queues {
             storage: OnceLock::new(),
             regions: Mutex::default(),
             lengths: watch::Sender::default(),
+            credentials: watch::Sender::default(),
             reports: Reports::default(),
             tasks: tasks.clone(),
         }
@@ -208,6 +213,7 @@ impl<'a> EventQueue<'a> {
             .view()
             .and_then(|view| Some(view.cluster_state.credential_table().find_valid(&secret.hash(), self.node.wall_time())?.id));
         let id = id.ok_or(Refusal::Denied(AccessError::UnknownCredential))?;
+        self.node.queues.credentials.send_if_modified(|credentials| credentials.insert(id));
         Ok(Caller { author, credential: Some(SealedCredential::seal(id, secret, self.node.identity().keys())) })
     }
 

@@ -40,6 +40,10 @@ impl Shares {
         }
     }
 
+    pub(super) fn credentials(&self) -> impl Iterator<Item = CredentialId> {
+        self.0.keys().filter_map(|owner| if let Owner::Credential(id) = owner { Some(*id) } else { None })
+    }
+
     /// Whether a caller may add `bytes` to a full queue. The largest caller may not, and half of the reserve is only for small ones.
     pub(super) fn has_reserve_for(&self, caller: &Caller, bytes: u64, limit: u64) -> bool {
         let own = self.0.get(&Owner::of(caller)).copied().unwrap_or(0) + bytes;

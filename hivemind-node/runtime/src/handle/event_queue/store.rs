@@ -9,6 +9,7 @@ use std::path::Path;
 
 use hivemind_client::later::{QueueLength, QueuedEvent};
 use hivemind_core::regions::StreamName;
+use hivemind_core::wire::access::CredentialId;
 use hivemind_storage::internal::{DiskBudget, DiskUse};
 use hivemind_types::bounded_map::BoundedMap;
 use ring::rand::{SecureRandom as _, SystemRandom};
@@ -149,6 +150,11 @@ impl Store {
             return Ok(Some(shortage));
         }
         Ok(self.budget.check_growth(DiskUse::QueueReserve, used, bytes).is_err().then_some(Shortage::Disk))
+    }
+
+    /// The credentials of the waiting and the set-aside events.
+    pub(super) fn credentials(&self) -> io::Result<Vec<CredentialId>> {
+        Ok(self.count_shares()?.credentials().collect())
     }
 
     fn count_shares(&self) -> io::Result<Shares> {

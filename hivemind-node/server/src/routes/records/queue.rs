@@ -1,5 +1,6 @@
 //! The queue of this host, and the lengths of all queues.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
@@ -10,6 +11,7 @@ use hivemind_client::{ClientError, Consistency, idempotency_key};
 use hivemind_core::regions::{NewRecord, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
+use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::{Disposal, EventQueue, SetAsideSelection};
@@ -18,6 +20,7 @@ use tokio::time::timeout;
 use super::streams::{STREAM, SUBJECT, new_record, stream_name};
 use super::{RegionAccess, api_error, bad_path};
 use crate::api_error::ApiError;
+use crate::conversions::credential_json;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, PARTIAL_LIST_PROBLEMS, RequestBody, Route};
 use crate::parameter::{QUEUE_IDEMPOTENCY_KEY, REGION};
@@ -35,7 +38,7 @@ const fn disposal(path: &'static str, id: &'static str, summary: &'static str) -
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read::<HostQueues>("/api/v1/queues", "listQueues", "The length that each host has last reported for its queue")
         .problems(PARTIAL_LIST_PROBLEMS)
-        .handled_by(|request| Box::pin(queues(request))),
+        .handled(&WithQuery(|request, query| Box::pin(queues(request, query)))),
     Operation::read_records::<OwnQueue>(
         "/api/v1/host/queue",
         "getQueue",
@@ -109,16 +112,35 @@ pub(crate) async fn require_empty_queue(request: &RequestContext, view: &View, m
     Err(ApiError::new(ApiErrorKind::Conflict, detail))
 }
 
-async fn queues(request: &RequestContext) -> Result<Response, ApiError> {
+route_query! {
+    struct QueuesQuery {
+        host: String = HOST,
+    }
+}
+
+async fn queues(request: &RequestContext, query: &QueuesQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let node = &request.app.handle;
     let client = node.region(RegionName::GLOBAL);
     let consistency = if request.options.linearizable { Consistency::Latest } else { Consistency::Stale };
     let region = RegionAccess::new(request).with_purpose("a queue");
     let reports = region.reply_to(client.read(requests::Queues {}, consistency), ClientError::Unavailable).await?;
-    let to_json =
-        |report: &QueueReport| HostQueue::new(report.host.to_string(), report.length.waiting, report.length.set_aside, report.time.0);
-    let listed = reports.iter().filter(|report| event_count(report) > 0 || is_of_known_host(report, &view));
+    let credentials = if !reports.is_empty() && view.cluster_state.has_feature(V0_1_3) && request.right(&view) == Some(Right::Admin) {
+        region.reply_to(client.read(requests::QueueCredentials {}, consistency), ClientError::Unavailable).await?
+    } else {
+        BTreeMap::new()
+    };
+    let to_json = |report: &QueueReport| {
+        let mut json = HostQueue::new(report.host.to_string(), report.length.waiting, report.length.set_aside, report.time.0);
+        let unrevoked = credentials.get(&report.host).into_iter().flatten().filter_map(|id| view.cluster_state.credential_table().get(*id));
+        json.credentials = unrevoked.map(|known| credential_json(known.id, known.credential)).collect();
+        json
+    };
+    let listed = reports.iter().filter(|report| match query.host.as_str() {
+        "" => event_count(report) > 0 || is_of_known_host(report, &view),
+        // The host may have been evicted.
+        host => report.host.as_str() == host,
+    });
     request.respond(&view, &HostQueues::new(listed.map(to_json).collect()))
 }
 
