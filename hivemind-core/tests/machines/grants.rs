@@ -8,18 +8,24 @@ use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::{
-    GLOBAL, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, StreamConfig, StreamName, Subject,
+    GLOBAL, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamConfig, StreamName, Subject,
 };
+use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, PresentedSecret, RolePermissions};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
+use hivemind_records::internal::{Operation, wire};
+use hivemind_records::later::{QueuedBatch, QueuedEvent};
 
 use super::enrollment::enroll;
 use super::network::{Network, NodeKind, keys_of, kind};
 
 const SECOND: Duration = Duration::from_secs(1);
+const SHOP: CredentialId = CredentialId(5);
 
 fn grants(texts: &[&str]) -> Grants {
     Grants::new(texts.iter().map(|text| text.parse::<Grant>().expect("a valid grant"))).expect("few grants")
@@ -87,7 +93,27 @@ impl Cluster {
 
     /// Sends a command through a node, as a program on it can that ignores all checks there.
     fn change(&mut self, through: &str, command: &RegionCommand, secret: Option<&str>) -> Result<RegionResult, GroupOutcome> {
-        let command = GroupRequest { body: codec::encode(command).into(), credential: secret.map(PresentedSecret::from) };
+        self.send(through, codec::encode(command), secret)
+    }
+
+    /// Delivers a new event from the queue of `h1`.
+    fn deliver(&mut self, subject: &str, secret: &str) -> Result<RegionResult, GroupOutcome> {
+        let mut batch = QueuedBatch::new(NodeName::new("h1").expect("a valid name"), name("invoices"), "shop".into(), self.requests.into());
+        batch.events.push(QueuedEvent::new(Subject::new(subject).expect("a valid subject"), "1".into(), Timestamp(1)));
+        self.send("h1", wire::encode_operation(&Operation::WriteQueued { batch: Box::new(batch) }), Some(secret))
+    }
+
+    /// Rotates the credential [`SHOP`], and waits for a second.
+    fn rotate(&mut self, secret: &str, overlap: Duration) {
+        self.requests += 1;
+        let hash = PresentedSecret::from(secret).hash();
+        self.net.propose("v1", self.requests, ControlOperation::RotateCredential { id: SHOP, hash, overlap });
+        self.net.run(SECOND);
+        assert!(matches!(self.net.outcome("v1", self.requests), Some(Outcome::Committed { .. })));
+    }
+
+    fn send(&mut self, through: &str, body: Vec<u8>, secret: Option<&str>) -> Result<RegionResult, GroupOutcome> {
+        let command = GroupRequest { body: body.into(), credential: secret.map(PresentedSecret::from) };
         let group = self.region;
         match self.reply(through, |request| Input::ProposeToGroup { request, group, command }) {
             Reply::GroupOutcome(GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result }) => {
@@ -195,6 +221,87 @@ fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
             RegionAnswer::Refused(unknown.clone())
         );
     }
+}
+
+fn lacks_right(result: &Result<RegionResult, GroupOutcome>) -> bool {
+    matches!(result, Ok(RegionResult::Refused(RegionError::Denied(_))))
+}
+
+/// A credential that may append the subject `a` to `invoices`.
+fn appender(secret: &str) -> Credential {
+    let label = Label::new("shop").expect("a valid label");
+    Credential { label, hash: PresentedSecret::from(secret).hash(), right: None, grants: grants(&["append global/invoices/a"]) }
+}
+
+#[test]
+fn a_grant_to_append_permits_plain_records_below_its_prefix_and_nothing_else() {
+    let mut cluster = Cluster::new();
+    let key = cluster.net.nodes["h1"].keys.public();
+    let permissions =
+        NodePermissions { voter: false, ..permissions(&["append global/invoices/a", "append global/kv", "append global/new"]) };
+    cluster.commit(Command::SetPermissions { key, permissions });
+    cluster.commit(Command::CreateCredential { id: SHOP, credential: appender("s3cret") });
+    let record = |subject| NewRecord::new(Subject::new(subject).expect("a valid subject"), "1".into());
+    for (author, secret) in [("h1", None), ("shop", Some("s3cret"))] {
+        let append = |records, batch| RegionCommand::Write { stream: name("invoices"), records, author: author.into(), batch };
+        assert!(is_written(&cluster.change("h1", &append(vec![record("a"), record("a.b")], None), secret)));
+        for command in [
+            append(vec![record("a"), record("ab")], None),
+            append(vec![record("a")], Some(7)),
+            append(vec![NewRecord { expected: Some(Revision(0)), ..record("a") }], None),
+            write("orders", author),
+            write("kv", author),
+            RegionCommand::ConfigureStream { stream: name("invoices"), config: StreamConfig::log(Some(SECOND)), is_new: false },
+            RegionCommand::ConfigureStream { stream: name("new"), config: StreamConfig::log(None), is_new: true },
+            RegionCommand::DeleteConsumer { stream: name("invoices"), consumer: name("billing") },
+            RegionCommand::DeleteStream { stream: name("invoices") },
+        ] {
+            assert!(lacks_right(&cluster.change("h1", &command, secret)), "{command:?}");
+        }
+        let consumers = cluster.ask("h1", &RegionQuery::Consumers { stream: name("invoices") }, secret);
+        assert!(matches!(consumers, RegionAnswer::Refused(RegionError::Denied(_))), "{consumers:?}");
+        assert_eq!(cluster.ask("h1", &RegionQuery::Streams, secret), RegionAnswer::Streams(Vec::new()));
+    }
+}
+
+#[test]
+fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
+    let credential = appender("s3cret");
+    let permissions = permissions(&["append */*"]);
+    let id = keys_of("t").public();
+    let label = credential.label.clone();
+    for operation in [
+        ControlOperation::CreateCredential { id: SHOP, credential: credential.clone() },
+        ControlOperation::ChangeCredential { id: SHOP, right: None, grants: credential.grants.clone() },
+        ControlOperation::IssueCredential { id: SHOP, credential, ttl: Some(SECOND), is_for_monitoring: false },
+        ControlOperation::SetPermissions { key: id, permissions: permissions.clone() },
+        ControlOperation::CreateToken { id, label: label.clone(), permissions: permissions.clone(), ttl: SECOND, uses: 1 },
+        ControlOperation::CreateEphemeralToken { id, label, permissions, ttl: SECOND, uses: 1, forget_after: SECOND },
+    ] {
+        assert_eq!(operation.required_feature(), Some(V0_1_3), "{operation:?}");
+    }
+}
+
+#[test]
+fn a_former_secret_delivers_only_queued_events_until_a_rotation_without_overlap_or_a_revocation() {
+    let mut cluster = Cluster::new();
+    cluster.commit(Command::CreateCredential { id: SHOP, credential: appender("0") });
+    for number in 1..=6 {
+        cluster.rotate(&number.to_string(), SECOND / 10);
+    }
+    assert!(is_written(&cluster.deliver("a", "0")));
+    assert!(lacks_right(&cluster.deliver("b", "0")), "the grants still count");
+    assert!(lacks_right(&cluster.change("h1", &write("invoices", "shop"), Some("0"))), "the overlap is over");
+    assert!(lacks_right(&cluster.deliver("a", &SHOP.to_string())), "an id proves nothing");
+
+    cluster.rotate("7", Duration::ZERO);
+    cluster.rotate("8", SECOND / 10);
+    for stolen in ["0", "5", "6"] {
+        assert!(lacks_right(&cluster.deliver("a", stolen)), "{stolen}");
+    }
+    assert!(is_written(&cluster.deliver("a", "7")));
+    cluster.commit(Command::RevokeCredential { id: SHOP });
+    assert!(lacks_right(&cluster.deliver("a", "7")));
 }
 
 #[test]

@@ -90,14 +90,14 @@ pub(super) fn no_room() -> ApiError {
 }
 
 impl RequestContext {
-/// The right of the client, apart from its grants.
-pub(super) fn right(&self, view: &View) -> Option<Right> {
-    match (&self.credential, self.client) {
-        (Some(credential), _) => view.cluster_state.credentials().get(&credential.id)?.right,
-        (None, ClientAddr::Unix(_)) => Some(Right::Admin),
-        (None, client) => self.app.anonymous(client, &self.headers).0.right(),
+    /// The right of the client, apart from its grants.
+    pub(super) fn right(&self, view: &View) -> Option<Right> {
+        match (&self.credential, self.client) {
+            (Some(credential), _) => view.cluster_state.credentials().get(&credential.id)?.right,
+            (None, ClientAddr::Unix(_)) => Some(Right::Admin),
+            (None, client) => self.app.anonymous(client, &self.headers).0.right(),
+        }
     }
-}
 
     /// The grants of the credential, or else those of this host.
     pub(super) fn grants<'v>(&self, view: &'v View) -> Option<&'v Grants> {

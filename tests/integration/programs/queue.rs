@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use hivemind_api::model::{EventCount, HostQueues, OwnQueue, Record, RecordPage, Region};
+use hivemind_api::model::{CredentialDetail, EventCount, HostQueues, OwnQueue, Record, RecordPage, Region};
 use hivemind_core::time::Timestamp;
 use hivemind_node::client::{Consistency, HttpClient, HttpSettings, NewRecord, ReadStart, RegionClient, Revision, StreamName, Subject};
 use hivemind_test_support::command_output::CommandOutput;
@@ -215,4 +215,35 @@ fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() 
     }
     run(&voter, "member delete ship1").success();
     voter.poll(&["queue", "list"], is_listed);
+}
+
+#[test]
+fn a_narrowed_grant_sets_only_the_other_subjects_aside_and_an_eviction_names_the_credential() {
+    let (voter, voter_daemon) = Host::first_voter();
+    run(&voter, "stream create engine").success();
+    let sensor = credential(&voter, "sensor", &["--grant", "append global/engine/aurora", "--grant", "append global/engine/other"]);
+    // The tool sends an `Idempotency-Key`.
+    voter.hivemind_with_input(&format!("stream append engine aurora.speed {sensor}").split(' ').collect::<Vec<_>>(), "direct").success();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&[])], "ship1").success();
+    let daemon = host.start_daemon();
+    voter_daemon.kill();
+
+    assert_eq!(queue(&host, &format!("engine borealis.speed {sensor}"), "x").status, 1);
+    for subject in ["aurora.first", "other", "aurora.last"] {
+        queue(&host, &format!("engine {subject} {sensor}"), subject).success();
+    }
+    daemon.kill();
+    let _voter_daemon = voter.start_daemon();
+    until(|| voter.log(), || (run(&voter, "credential rotate sensor --overlap 1s").status == 0).then_some(()));
+    voter.hivemind(&["credential", "set", "sensor", "--revoke", "append global/engine/other"]).success();
+    voter.poll(&["credential", "show", "sensor"], |shown: &CredentialDetail| shown.former_secrets.is_empty());
+    let _daemon = host.start_daemon();
+    wait_for_length(&host, 0, 1);
+    assert_eq!(texts(&records(&voter, "engine")), ["direct", "aurora.first", "aurora.last"]);
+
+    run(&host, "queue drop --yes").success();
+    let listed = voter.poll(&["queue", "list"], |all: &HostQueues| all.queues.iter().any(|queue| !queue.credentials.is_empty()));
+    let evicted = run(&voter, "evict ship1 --yes");
+    assert!(evicted.status == 0 && evicted.stderr.contains(&listed.queues[0].credentials[0].id), "{evicted:?}");
 }

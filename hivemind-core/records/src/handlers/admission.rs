@@ -170,7 +170,9 @@ impl<'a> Admission<'a> {
             }
             // That right also allows shorter limits for all streams.
             Operation::ConfirmDate { .. } => access.check(Right::Write, "*").map_err(denied),
-            Operation::ReportQueue { host, .. } | Operation::ReportQueueCredential { host, .. } => access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid),
+            Operation::ReportQueue { host, .. } | Operation::ReportQueueCredential { host, .. } => {
+                access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid)
+            }
             _ => match operation.needed_right() {
                 NeededRight::On(..) => Ok(()),
                 // An operation whose own rules are missing above must not be open to all.

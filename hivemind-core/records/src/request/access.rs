@@ -97,7 +97,8 @@ fn ways_to(grant: &Grant) -> &'static str {
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> = Access { holder: Holder::Internal, rotated: None, region: "", are_grants_off: false, keys: None, origin: None };
+    pub const FULL: Access<'static> =
+        Access { holder: Holder::Internal, rotated: None, region: "", are_grants_off: false, keys: None, origin: None };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {

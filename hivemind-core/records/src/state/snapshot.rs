@@ -375,6 +375,9 @@ mod tests {
         hivemind_types::testing::Format::new("region-snapshot-queues", QUEUES_MANIFEST_VERSION)
             .with::<HostQueues>("Queues")
             .assert_unchanged();
-        hivemind_types::testing::Format::new("region-snapshot-jumps", VERSION).with::<ClockJumps>("Jumps").with::<crate::request::queue::CredentialsByHost>("Credentials").assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-jumps", VERSION)
+            .with::<ClockJumps>("Jumps")
+            .with::<crate::request::queue::CredentialsByHost>("Credentials")
+            .assert_unchanged();
     }
 }

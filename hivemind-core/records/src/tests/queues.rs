@@ -17,7 +17,10 @@ use crate::{RegionState, StreamConfig, StreamName, Subject};
 const DAY_MS: u64 = 86_400_000;
 
 fn report_of(credential: u64) -> Vec<u8> {
-    wire::encode_operation(&Operation::ReportQueueCredential { host: NodeName::new("ship1").unwrap(), credential: CredentialId(credential) })
+    wire::encode_operation(&Operation::ReportQueueCredential {
+        host: NodeName::new("ship1").unwrap(),
+        credential: CredentialId(credential),
+    })
 }
 
 #[test]

@@ -72,11 +72,6 @@ fn advice_for(text: &str) -> &'static str {
     }
 }
 
-/// Whether a subject or key is `prefix`, or continues it with a separator.
-fn begins_with_tokens(text: &str, prefix: &str, separator: char) -> bool {
-    text.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with(separator))
-}
-
 impl Pattern {
     const ALL: &str = "*";
     /// The maximum length of a name.
@@ -129,23 +124,25 @@ impl From<Pattern> for String {
 struct AppendScope<'a> {
     region: &'a str,
     log: &'a str,
-    /// The first tokens of the subjects. `None`: all subjects.
-    prefix: Option<&'a str>,
+    /// The first tokens of the subjects, in the form of a path. Empty for all subjects.
+    prefix: &'a str,
 }
 
-impl AppendScope<'_> {
+impl<'a> AppendScope<'a> {
+    fn tokens(self) -> impl Iterator<Item = &'a str> {
+        self.prefix.split_terminator('/')
+    }
+
     fn has_log(self, region: &str, log: &str) -> bool {
         [region, Pattern::ALL].contains(&self.region) && [log, Pattern::ALL].contains(&self.log)
     }
 
-    fn includes(self, other: AppendScope<'_>) -> bool {
-        let has_subjects = self.prefix.is_none_or(|prefix| other.prefix.is_some_and(|other| begins_with_tokens(other, prefix, '.')));
-        self.has_log(other.region, other.log) && has_subjects
+    fn has_subject<'t>(self, mut tokens: impl Iterator<Item = &'t str>) -> bool {
+        self.tokens().all(|own| tokens.next() == Some(own))
     }
 
-    /// A prefix with an empty token would match no subject.
-    fn is_valid(self) -> bool {
-        self.prefix.is_none_or(|prefix| prefix.split('.').all(|token| !token.is_empty()))
+    fn includes(self, other: AppendScope<'_>) -> bool {
+        self.has_log(other.region, other.log) && self.has_subject(other.tokens())
     }
 }
 
@@ -177,15 +174,19 @@ impl Grant {
     }
 
     fn append_scope(&self) -> Option<AppendScope<'_>> {
-        // `at_most` can take the right away.
-        if self.right < Right::Write {
-            return None;
-        }
         let region = self.region.0.strip_prefix(Pattern::APPEND)?;
-        Some(match self.stream.0.split_once('/') {
-            Some((log, prefix)) => AppendScope { region, log, prefix: Some(prefix) },
-            None => AppendScope { region, log: &self.stream.0, prefix: None },
-        })
+        let (log, prefix) = self.stream.0.split_once('/').unwrap_or((&*self.stream.0, ""));
+        Some(AppendScope { region, log, prefix })
+    }
+
+    /// `scope` is a log, and perhaps a slash and the first tokens of subjects.
+    fn parse_append(region: &Pattern, scope: &str) -> Option<Self> {
+        let stream = match scope.split_once('/') {
+            Some((_, prefix)) if prefix.contains('/') => return None,
+            Some((log, prefix)) => Pattern::decode(&format!("{log}/{}", prefix.replace('.', "/")))?,
+            None => Pattern::new(scope)?,
+        };
+        Some(Grant::new(Right::Write, &format!("{}{}", Pattern::APPEND, region.0), &stream.0))
     }
 
     fn allows(&self, right: Right, region: &str, stream: &str) -> bool {
@@ -197,7 +198,7 @@ impl Grant {
             return self.allows(Right::Write, wanted.region, wanted.log) || self.append_scope().is_some_and(|own| own.includes(wanted));
         }
         let has_region = self.region == other.region || (&*other.region.0 != Pattern::REGISTER && self.region.matches(&other.region.0));
-        let is_parent = begins_with_tokens(&other.stream.0, &self.stream.0, '/');
+        let is_parent = other.stream.0.strip_prefix(&*self.stream.0).is_some_and(|rest| rest.starts_with('/'));
         self.right >= other.right && has_region && (is_parent || self.stream.matches(&other.stream.0))
     }
 }
@@ -213,13 +214,11 @@ impl FromStr for Grant {
             }
             let (region, stream) = scope.split_once('/').filter(|(_, stream)| !stream.starts_with(':'))?;
             let region = Pattern::new(region)?;
-            let stream = Pattern::decode(stream)?;
             if right == "append" {
-                let grant = Grant::new(Right::Write, &format!("{}{}", Pattern::APPEND, region.0), &stream.0);
-                return grant.append_scope()?.is_valid().then_some(grant);
+                return Grant::parse_append(&region, stream);
             }
             let right = Right::ALL.into_iter().find(|known| known.name() == right)?;
-            Some(Grant { region, stream, right })
+            Some(Grant { region, stream: Pattern::decode(stream)?, right })
         };
         parsed().ok_or_else(|| GrantError { text: text.chars().take(2 * Pattern::MAX_LEN).collect() })
     }
@@ -230,8 +229,9 @@ impl fmt::Display for Grant {
         if &*self.region.0 == Pattern::REGISTER {
             return write!(f, "register {}", self.stream.0);
         }
-        if let Some(region) = self.region.0.strip_prefix(Pattern::APPEND) {
-            return write!(f, "append {region}/{}", self.stream.0);
+        if let Some(AppendScope { region, log, prefix }) = self.append_scope() {
+            let slash = if prefix.is_empty() { "" } else { "/" };
+            return write!(f, "append {region}/{log}{slash}{}", prefix.replace('/', "."));
         }
         write!(f, "{} {}/{}", self.right, self.region.0, self.stream.0)
     }
@@ -306,15 +306,19 @@ impl Grants {
         self.iter().any(|grant| &*grant.region.0 == Pattern::REGISTER && grant.stream.matches(service))
     }
 
+    fn append_scopes(&self) -> impl Iterator<Item = AppendScope<'_>> {
+        // `at_most` can take the right away.
+        self.iter().filter(|grant| grant.right >= Right::Write).filter_map(Grant::append_scope)
+    }
+
     /// Whether a grant of the form `append …` is about this log, and no other one permits writing to it.
     pub fn only_append_to(&self, region: &str, log: &str) -> bool {
-        self.iter().filter_map(Grant::append_scope).any(|scope| scope.has_log(region, log)) && !self.allow(Right::Write, region, log)
+        self.append_scopes().any(|scope| scope.has_log(region, log)) && !self.allow(Right::Write, region, log)
     }
 
     /// Whether a grant of the form `append …` permits a record with this subject.
     pub fn allow_append(&self, region: &str, log: &str, subject: &str) -> bool {
-        let wanted = AppendScope { region, log, prefix: Some(subject) };
-        self.iter().filter_map(Grant::append_scope).any(|scope| scope.includes(wanted))
+        self.append_scopes().any(|scope| scope.has_log(region, log) && scope.has_subject(subject.split('.')))
     }
 
     /// Whether a grant is about this stream by its name, and not through `*`.
@@ -387,7 +391,7 @@ mod tests {
     #[test]
     fn a_grant_to_append_covers_whole_tokens_and_gives_no_other_right() {
         let ship = grants(&["append */engine/aurora"]);
-        assert_eq!(ship.names(), ["append */engine/aurora"]);
+        assert_eq!(grants(&["append eu/a", "append eu/a/b.c"]).names(), ["append eu/a", "append eu/a/b.c"]);
         assert_eq!(codec::decode::<Grants, 100>(&codec::encode(&ship)).unwrap(), ship);
         let subjects = ["aurora", "aurora.speed", "aurora2.speed", "aurora/x", "x.aurora"];
         assert_eq!(subjects.map(|subject| ship.allow_append("eu", "engine", subject)), [true, true, false, false, false]);
@@ -419,6 +423,8 @@ mod tests {
             "read global/:append:kv",
             "write :append:global/engine",
             "append global",
+            "append global/engine.aurora",
+            "append global/engine/aurora/speed",
             "append global/engine/",
             "append global/engine/aurora.",
             "append global/engine/aurora.>",

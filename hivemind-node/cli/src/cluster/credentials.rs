@@ -47,7 +47,7 @@ pub enum CredentialSubcommand {
     Rotate {
         /// Label or id of the credential, or the beginning of the id
         id: String,
-        /// How long the former secret still works. After a theft, use 0s
+        /// How long the former secret still works. Afterwards it only delivers queued events. After a theft, use 0s, which ends that too
         #[arg(long, value_name = "TIME", default_value = "1d", value_parser = parse_seconds)]
         overlap: u64,
     },
@@ -101,7 +101,7 @@ pub struct Lifetime(Option<u64>);
 /// Changes of the grants of a credential or host.
 #[derive(Clone, Debug, Args)]
 pub struct GrantChanges {
-    /// Add access to the records of a stream or table, such as 'write global/orders'
+    /// Add access to the records of a stream or table, such as 'write global/orders' or 'append global/engine/aurora'
     #[arg(long = "grant", value_name = "GRANT")]
     pub added: Vec<Grant>,
     /// Remove a grant. It must be written as in the list

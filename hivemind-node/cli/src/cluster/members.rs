@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, HostQueues, Located, LocatedMembers,
-    MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, SiteBody,
-    SiteResult, Status, VotingStatus,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody, EvictedToken, HostQueues, Located,
+    LocatedMembers, MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus,
+    Services, SiteBody, SiteResult, Status, VotingStatus,
 };
 use hivemind_client::routes;
 use hivemind_core::ids::{NodeName, SectionKind};
@@ -435,7 +435,7 @@ async fn note_queued_secrets(client: &ApiClient, name: &NodeName, printer: &Prin
     let queues = match found {
         Ok(found) => found.queues,
         Err(error) => {
-            printer.note(&format!("the credentials in the queue of {name} are unknown: {error}"));
+            printer.note(&format!("the credentials in the queue of {name} are unknown: {}", error.message().unwrap_or_default()));
             Vec::new()
         }
     };
@@ -445,7 +445,6 @@ async fn note_queued_secrets(client: &ApiClient, name: &NodeName, printer: &Prin
             credential.label, credential.id
         ));
     }
-    printer.note(&format!("if {name} was stolen, replace all credentials of its programs: it cannot report those that it has queued offline"));
 }
 
 pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool, yes: bool, printer: &Printer) -> Result<(), CliError> {
@@ -455,6 +454,9 @@ pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool,
         client.post(&format!("/api/v1/members/{name}/evict"), &ActionBody { keep_token, ..ActionBody::default() }).await?;
     printer.result(&result, |result| format!("evicted {} and revoked its key\n", member_name(&result.member)))?;
     note_queued_secrets(client, name, printer).await;
+    if !keep_token {
+        printer.note(&format!("if {name} was stolen, replace all credentials of its programs; without a link, it could not report them"));
+    }
     let Some(EvictedToken { id, usable, other_hosts }) = &result.token else { return Ok(()) };
     let id = short_id(id);
     if *usable {

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialDetail, CredentialDetails, CredentialOptions,
-    CredentialUse, FormerSecretEnd, LifetimeBody, NewCredential, RevokeResult, Right, RightsChange, RotationBody, WithDetail,
+    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse,
+    FormerSecretEnd, LifetimeBody, NewCredential, RevokeResult, Right, RightsChange, RotationBody, WithDetail,
 };
 use hivemind_core::cluster_state::KnownCredential;
 use hivemind_core::view::View;
