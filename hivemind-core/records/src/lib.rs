@@ -53,6 +53,7 @@ pub mod internal {
 
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::model::effect_hash::EffectHash;
+    pub use crate::model::{Piece, PieceSize, reads_in_pieces};
     pub use crate::region::ages::Ages;
     pub use crate::region::checksums::{
         allow_bound_files, assume_intact_files, is_checking_files, keys_with_wrong_values, request_file_check,
@@ -66,6 +67,7 @@ pub mod internal {
     pub use crate::repair::digest_exchange::SnapshotSource;
     pub use crate::repair::digester::Digester;
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
+    pub use crate::request::reply_parts::PageStart;
     pub use crate::request::transaction::Fence;
     pub use crate::request::turns::{Ticket, Turn, Wanted};
     pub use crate::request::{

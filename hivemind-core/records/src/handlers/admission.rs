@@ -6,7 +6,7 @@ use super::room::Room;
 use super::stream_access::check_stream_access;
 use super::{audit, losses, protection, transaction};
 use crate::file_jobs::FileJobs;
-use crate::model::{ConsumerScan, Revision, SESSIONS_TABLE, StreamName};
+use crate::model::{ConsumerScan, MAX_BODY_BYTES, PIECES_TABLE, Revision, SESSIONS_TABLE, StreamName};
 use crate::request::access::{Access, AccessError};
 use crate::request::error::Fault;
 use crate::request::limits::{MAX_AUTHOR_BYTES, author_of_reader};
@@ -27,6 +27,9 @@ fn check_author(author: &str, stream: &str, access: &Access<'_>) -> Result<(), G
 fn check_name(stream: &StreamName) -> Result<(), GroupOutcome> {
     if stream.as_str() == SESSIONS_TABLE {
         return Err(denied(Refusal::unsuitable(stream, "only `hivemind session` changes this table")));
+    }
+    if stream.as_str() == PIECES_TABLE {
+        return Err(GroupOutcome::Invalid);
     }
     Ok(())
 }
@@ -161,6 +164,17 @@ impl<'a> Admission<'a> {
             Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
                 losses::check_salvage(streams, self.jobs, stream).map_err(denied)
             }
+            Operation::WriteQueuedPiece { batch, piece } => {
+                if !matches!(&batch.events[..], [event] if event.body.is_empty()) || !piece.is_valid(MAX_BODY_BYTES as u64) {
+                    return Err(GroupOutcome::Invalid);
+                }
+                // Each piece needs the rights and the room of the whole event, so a refusal comes before the bytes cross.
+                let mut batch = batch.clone();
+                batch.events[0].body = vec![0; piece.size as usize].into();
+                self.admit(&Operation::WriteQueued { batch })
+            }
+            // Voters of version 0.1.2 could not decode that name.
+            Operation::WriteQueued { batch } if batch.stream.as_str() == PIECES_TABLE => Err(GroupOutcome::Invalid),
             Operation::WriteQueued { batch } if !access.is_from_queue_of(&batch.host) => Err(GroupOutcome::Invalid),
             Operation::WriteQueued { batch } if batch.events.is_empty() && batch.author.len() <= MAX_AUTHOR_BYTES => Ok(()),
             Operation::WriteQueued { batch } => {

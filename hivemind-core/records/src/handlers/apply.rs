@@ -8,7 +8,7 @@ use super::{losses, queued_writes, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, Run, StreamConfig, StreamName};
 use crate::request::error::Fault;
-use crate::request::operations::ConfirmDate;
+use crate::request::operations::{ConfirmDate, WriteQueuedPiece};
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Outcome;
 use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
@@ -141,6 +141,10 @@ impl Applier<'_> {
                 self.note_loss_changed(stream);
             }
             Operation::WriteQueued { batch } => return written(last.next(), queued_writes::apply(self.data, *batch, now)?),
+            Operation::WriteQueuedPiece { batch, piece } => {
+                let arrived = queued_writes::apply_piece(self.data, *batch, piece, now)?;
+                return Ok(wire::encode_result(Ok(Reply::to::<WriteQueuedPiece>(&arrived))));
+            }
             Operation::ReportQueue { host, length } => self.data.queues.set_length(&host, length, now),
             Operation::ReportQueueCredential { host, credential } => self.data.queues.add_credential(&host, credential, now),
             Operation::BeginRules { rules } => self.data.begin_rules(rules),

@@ -2,18 +2,20 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
 
 use super::{audit, browse, entries, host_events, transaction};
 use crate::model::{
-    ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter,
+    ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, Piece, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter,
 };
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::KeyRights;
-use crate::request::queries::{IsFetchUseful, QueueCredentials};
+use crate::request::queries::{BodyPiece, IsFetchUseful, QueueCredentials, StartPage};
+use crate::request::reply_parts::PageStart;
 use crate::request::runs::RunQuery;
-use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply};
+use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
 use crate::state::data::RegionData;
 use crate::state::streams::Streams;
 use crate::storage::ReadError;
@@ -32,15 +34,16 @@ struct Records<'a> {
     records: Vec<Arc<Record>>,
     limit: usize,
     bytes: u64,
+    max_bytes: u64,
 }
 
 impl<'a> Records<'a> {
-    fn new(limit: u32, is_visible: &'a dyn Fn(&Subject) -> bool) -> Self {
-        Records { is_visible, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0 }
+    fn new(limit: u32, max_bytes: u64, is_visible: &'a dyn Fn(&Subject) -> bool) -> Self {
+        Records { is_visible, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0, max_bytes }
     }
 
     fn is_full(&self) -> bool {
-        self.records.len() >= self.limit || self.bytes >= MAX_ANSWER_BYTES
+        self.records.len() >= self.limit || self.bytes >= self.max_bytes
     }
 
     fn push(&mut self, record: Arc<Record>) {
@@ -85,7 +88,7 @@ impl<'a> Records<'a> {
 impl Stream {
     /// The records with these revisions, as far as they exist and fit in an answer.
     pub(crate) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Result<Vec<Arc<Record>>, ReadError> {
-        let mut found = Records::new(u32::MAX, &|_| true);
+        let mut found = Records::new(u32::MAX, MAX_ANSWER_BYTES, &|_| true);
         let mut records = self.records.map.sweep();
         for revision in revisions {
             if found.is_full() {
@@ -112,11 +115,13 @@ pub(crate) struct Reader<'a> {
     streams: &'a Streams,
     data: &'a RegionData,
     access: &'a Access<'a>,
+    /// A page of this size gets no further records.
+    page_bytes: u64,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(data: &'a RegionData, access: &'a Access<'a>) -> Self {
-        Reader { streams: &data.streams, data, access }
+        Reader { streams: &data.streams, data, access, page_bytes: MAX_ANSWER_BYTES }
     }
 
     /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
@@ -176,7 +181,7 @@ impl<'a> Reader<'a> {
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
-                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, is_visible), at)? {
+                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, self.page_bytes, is_visible), at)? {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
@@ -192,7 +197,7 @@ impl<'a> Reader<'a> {
             Query::Records { stream, filter, from, limit, wait } => {
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
-                match self.records(stream, filter, from, Records::new(*limit, is_visible), *wait && may_wait)? {
+                match self.records(stream, filter, from, Records::new(*limit, self.page_bytes, is_visible), *wait && may_wait)? {
                     None => return Ok(None),
                     Some(Search::Ended(answer)) => answer,
                     Some(Search::Paused(last)) => {
@@ -205,6 +210,12 @@ impl<'a> Reader<'a> {
                 let mut records = self.streams.find(stream)?.exact(revisions.iter().copied())?;
                 records.retain(|record| is_visible(&record.subject));
                 Reply::Page(Page { records, through: self.streams.revision(), has_gap: false, has_more: false })
+            }
+            Query::StartPage { query, max } => Reply::to::<StartPage>(&self.start_page(query, *max)?),
+            Query::BodyPiece { stream, revision, offset, max } => {
+                let mut exact = Query::Exact { stream: stream.clone(), revisions: vec![*revision] };
+                let Some(Reply::Page(page)) = self.answer_at(&mut exact, false, None)? else { unreachable!("its reply is a page") };
+                Reply::to::<BodyPiece>(&page.records.first().map_or_else(Bytes::new, |record| Piece::of(&record.body, *offset, *max).bytes))
             }
             Query::ConsumerReady { stream, consumer, scan } => {
                 let stream = self.streams.find(stream)?;
@@ -262,7 +273,10 @@ impl<'a> Reader<'a> {
                 let revision = stream.revision_before((*time, Revision(0)))?;
                 Reply::Revision(if stream.records.len() == 0 { Revision(0) } else { revision })
             }
-            Query::Losses {} => Reply::Losses(self.streams.losses().filter(|loss| may_read(&loss.stream).is_ok()).collect()),
+            Query::Losses {} => {
+                let may_salvage = |stream: &StreamName| self.streams.rights(access, Right::Admin, stream).is_ok();
+                Reply::Losses(self.streams.losses().filter(|loss| may_read(&loss.stream).is_ok() || may_salvage(&loss.stream)).collect())
+            }
             Query::SavedAnswer { request } => {
                 request.check_answer_access(access)?;
                 Reply::SavedAnswer(self.data.receipts.answer_to(request))
@@ -284,6 +298,40 @@ impl<'a> Reader<'a> {
             audit::log_read(self.streams, stream, records.iter().map(|record| record.subject.as_str()), access);
         }
         Ok(Some(answer))
+    }
+
+    /// See [`Query::StartPage`]. The inner query checks the rights.
+    fn start_page(&self, query: &[u8], max: u64) -> Result<PageStart, Fault> {
+        let Some(mut query @ (Query::Newest { .. } | Query::Records { .. })) = wire::decode_query(query) else {
+            return Err(Refusal::Empty.into());
+        };
+        let max = max.clamp(Piece::MIN_BYTES, Piece::MAX_BYTES);
+        let reader = Reader { page_bytes: max, ..*self };
+        let mut reply = reader.answer_at(&mut query, false, None)?.expect("a query that may not wait has an answer");
+        let mut missing = 0;
+        if let Reply::Page(page) = &mut reply {
+            let excess = page.bytes().saturating_sub(max);
+            // A small rest is not worth another round trip.
+            if excess > max / 2
+                && let Some(last) = page.records.last_mut()
+            {
+                let body = &mut Arc::make_mut(last).body;
+                missing = excess.min(body.len() as u64);
+                body.truncate(body.len() - missing as usize);
+            }
+        }
+        Ok(PageStart { answer: wire::encode_answer(&query, Ok(reply)).into(), missing })
+    }
+
+    /// Replaces the reply to a wait if it has too many changes of a table for the link of a ship. The copy aboard then fetches them in
+    /// pieces, and any other reader asks again.
+    pub(crate) fn deferral_of(&self, query: &Query, reply: &Reply) -> Option<Reply> {
+        let (Query::Records { stream, filter, from, limit, wait: true }, Reply::Page(page)) = (query, reply) else { return None };
+        if page.bytes() <= Piece::DEFAULT_BYTES || !self.streams.get(stream)?.config.is_table || !self.access.takes_pieces() {
+            return None;
+        }
+        let rest = Query::Records { stream: stream.clone(), filter: filter.clone(), from: *from, limit: *limit, wait: false };
+        Some(Reply::Continue { query: Box::new(rest), through: None })
     }
 
     fn newest(

@@ -1,15 +1,30 @@
 //! Checks and writes the batches from the [queues of hosts](crate::state::host_queues).
 
+use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 
 use super::stream_access::{check_stream_access, is_built_in_table};
-use crate::model::{MAX_BODY_BYTES, StreamName};
+use crate::model::{MAX_BODY_BYTES, Piece, StreamName};
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::queue::{QueuedBatch, QueuedEvent};
 use crate::request::{Operation, Prohibition, Refusal};
 use crate::state::data::RegionData;
+use crate::state::parcels;
+use crate::storage::ReadError;
 use crate::stream::map::StreamMap;
+
+/// The pieces of an event wait this long for the rest. A ship can be away for weeks.
+const PIECES_LIFETIME_MS: u64 = 30 * 24 * 3_600_000;
+
+/// A host sends its events in order, so this folder has at most one parcel.
+fn folder_of(host: &NodeName) -> String {
+    format!("queue/{host}")
+}
+
+fn require_log(streams: &StreamMap, name: &StreamName) -> Result<(), Refusal> {
+    if streams.find(name)?.config.is_table { Err(not_a_log(name)) } else { Ok(()) }
+}
 
 fn not_a_log(stream: &StreamName) -> Refusal {
     Refusal::unsuitable(stream, "it is a table, and only a log takes queued events")
@@ -56,14 +71,48 @@ pub(crate) fn apply(data: &mut RegionData, batch: QueuedBatch, now: Timestamp) -
     let ids = first..first.saturating_add(events.len() as u128);
     let new: Vec<QueuedEvent> = ids.clone().zip(events).filter(|(id, _)| !has(*id)).map(|(_, event)| event).collect();
     if !new.is_empty() {
-        if data.streams.find(&stream)?.config.is_table {
-            return Err(not_a_log(&stream).into());
-        }
+        require_log(&data.streams, &stream)?;
         let mut last = data.streams.revision();
         data.streams.change(&stream, |stream| stream.write_queued(new, &author, &mut last, now))?;
         data.finish_writes(&stream, last)?;
         data.queues.add_written(&host, ids, now);
         data.streams.note_effect(&(&host, first, data.queues.written_from(&host, first)));
+        parcels::remove(&mut data.streams, &folder_of(&host), now)?;
     }
     Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
+}
+
+/// Keeps a piece of the only event of a batch. The last piece writes the event. Returns how many of its bytes the region has.
+pub(crate) fn apply_piece(data: &mut RegionData, mut batch: QueuedBatch, piece: Piece, now: Timestamp) -> Result<u64, Fault> {
+    let [event] = &mut batch.events[..] else { return Err(Refusal::Empty.into()) };
+    if data.queues.written_from(&batch.host, batch.first) > 0 {
+        return Ok(piece.size);
+    }
+    require_log(&data.streams, &batch.stream)?;
+    let folder = folder_of(&batch.host);
+    let name = format!("{folder}/{:x}", batch.first);
+    let arrived = parcels::length(&data.streams, &name)?;
+    if piece.offset != arrived {
+        return Ok(arrived);
+    }
+    if arrived == 0 {
+        parcels::remove(&mut data.streams, &folder, now)?;
+    }
+    if piece.end() < piece.size {
+        return parcels::add(&mut data.streams, &name, piece, PIECES_LIFETIME_MS, now);
+    }
+    match parcels::read(&data.streams, &name, 0, arrived) {
+        Ok(start) if start.len() as u64 == arrived => {
+            event.body = [start, piece.bytes].concat().into();
+            let is_written = apply(data, batch, now)? > 0;
+            Ok(if is_written { piece.size } else { arrived })
+        }
+        // The host starts again. A loss must not change later revisions, so that of the event stays unused.
+        Ok(_) | Err(Fault::Unreadable(ReadError::Lost { .. })) => {
+            data.streams.revisions.last = data.streams.revision().next();
+            parcels::remove(&mut data.streams, &folder, now)?;
+            Ok(0)
+        }
+        Err(fault) => Err(fault),
+    }
 }

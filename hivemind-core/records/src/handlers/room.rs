@@ -11,6 +11,7 @@ use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
 use crate::request::outcome::GroupOutcome;
 use crate::request::{Refusal, Rules};
+use crate::state::parcels;
 use crate::state::streams::Streams;
 use crate::storage::DISK_RESERVE;
 use crate::stream::Stream;
@@ -115,6 +116,15 @@ impl<'a> Room<'a> {
 
     /// The problem of a region that is full, or almost full.
     pub(crate) fn problem(&self, name: &str) -> Option<String> {
+        let mut problem = self.shortage(name)?;
+        // No list of streams shows these bytes.
+        if self.streams.get(&parcels::TABLE).is_some_and(|pieces| pieces.bytes() > self.streams.bytes() / 10) {
+            problem.push_str(". The files and the kept output of runs also take room, as .pieces");
+        }
+        Some(problem)
+    }
+
+    fn shortage(&self, name: &str) -> Option<String> {
         let is_set = self.configured < u64::MAX;
         let max_bytes = self.limit();
         let (limit, list) = (format!("{} MiB", max_bytes >> 20), format!("`hivemind stream list --region {name}`"));

@@ -8,6 +8,7 @@ pub(crate) mod effect_hash;
 mod lease;
 mod limits;
 mod names;
+mod piece;
 mod range_sums;
 mod record;
 mod revision_set;
@@ -21,7 +22,8 @@ pub use delivery::{Delivery, FailedRecord, Settlement};
 pub use lease::HeldLease;
 pub use limits::{DEFAULT_VERSIONS, MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS};
 pub(crate) use limits::{MAX_ANSWER_BYTES, MAX_COMMAND_BYTES};
-pub(crate) use names::SHORT_BYTES;
+pub(crate) use names::{PIECES_TABLE, SHORT_BYTES};
+pub use piece::{Piece, PieceSize, reads_in_pieces};
 pub use names::{
     DEFAULT_TABLE, EVENTS, PROTECTED, REGISTRY, RUNS_STREAM, SESSIONS_TABLE, StreamName, StreamNameError, Subject, SubjectError,
     SubjectFilter,

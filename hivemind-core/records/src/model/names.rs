@@ -18,6 +18,9 @@ pub const RUNS_STREAM: &str = "runs";
 /// The table with a key for each session. No stream of a user can have this name.
 pub const SESSIONS_TABLE: &str = ".sessions";
 
+/// The table with the pieces of [parcels](crate::state::parcels).
+pub(crate) const PIECES_TABLE: &str = ".pieces";
+
 /// The folder whose keys protect paths. No other key has an empty part, so none of an earlier version is in it.
 pub const PROTECTED: &str = ".protected//";
 
@@ -80,7 +83,7 @@ impl StreamName {
     }
 
     fn decode(name: &str) -> Result<Self, StreamNameError> {
-        if name == SESSIONS_TABLE { Ok(StreamName::sessions()) } else { StreamName::new(name) }
+        if [SESSIONS_TABLE, PIECES_TABLE].contains(&name) { Ok(StreamName(name.into())) } else { StreamName::new(name) }
     }
 
     /// The name as text.

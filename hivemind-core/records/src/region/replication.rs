@@ -20,8 +20,10 @@ use crate::storage::ReadError;
 
 impl RegionState {
     fn encoded_answer(&self, query: &mut Query, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
-        let answer = Reader::new(&self.data, access).answer(query, may_wait)?;
-        Ok(answer.map(|answer| wire::encode_answer(query, answer)))
+        let reader = Reader::new(&self.data, access);
+        let Some(answer) = reader.answer(query, may_wait)? else { return Ok(None) };
+        let answer = answer.map(|reply| reader.deferral_of(query, &reply).unwrap_or(reply));
+        Ok(Some(wire::encode_answer(query, answer)))
     }
 }
 

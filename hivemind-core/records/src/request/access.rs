@@ -28,7 +28,7 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::model::SESSIONS_TABLE;
+use crate::model::{SESSIONS_TABLE, reads_in_pieces};
 
 /// The author of clients that have neither a credential nor access to the socket of their node.
 pub const ANONYMOUS: &str = "anonymous";
@@ -250,6 +250,12 @@ impl<'a> Access<'a> {
     /// Whether this host has sent the request, with any rights.
     pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {
         self.origin.is_none_or(|(rules, node)| rules.members.get(&node).is_some_and(|member| member.name == *host))
+    }
+
+    /// Whether the sender [reads this region in pieces](reads_in_pieces).
+    pub(crate) fn takes_pieces(&self) -> bool {
+        let Some((rules, node)) = self.origin else { return false };
+        rules.cluster_state.as_ref().is_some_and(|state| reads_in_pieces(node, self.region, state))
     }
 
     /// Whether the request has the rights of the host of a tie.

@@ -14,7 +14,7 @@ use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
 use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
-use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, QUEUE_CREDENTIALS, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
+use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, PIECES, QUEUE_CREDENTIALS, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
@@ -24,7 +24,7 @@ use super::session::SessionCommand;
 use super::transaction::{Fence, Outcome, Transaction};
 use crate::model::clock_jumps::KnownDate;
 use crate::model::{
-    ConsumerConfig, Entry, NewRecord, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName,
+    ConsumerConfig, Entry, NewRecord, Piece, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName,
     Subject,
 };
 
@@ -158,6 +158,11 @@ requests! {
     /// Appends the new events of a host's queue. The reply counts the consecutive events that the region has from the first one on.
     WriteQueued { batch: Box<QueuedBatch> } -> Written {
         wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
+    }
+
+    /// Like [`WriteQueued`], for one event whose body comes in pieces. The reply counts the bytes that the region has.
+    WriteQueuedPiece { batch: Box<QueuedBatch>, piece: Piece } -> u64 {
+        wire: 11, features: PIECES, right: OwnRules, retry: Idempotent
     }
 
     /// Notes the length of a host's queue.

@@ -13,9 +13,9 @@ use super::browse::{ChangeQuery, Changes, Folder};
 use super::declaration::NeededRight::{On, OwnRules};
 use super::declaration::requests;
 use super::entries::{Entries, EntryQuery};
-use super::features::{LINES, NONE, PACED, QUEUE_CREDENTIALS, SESSIONS, VERSIONS};
+use super::features::{LINES, NONE, PACED, PIECES, QUEUE_CREDENTIALS, SESSIONS, VERSIONS};
 use super::queue::{CredentialsByHost, QueueReport};
-use super::reply_parts::{Loss, Page, Readiness};
+use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
 use super::runs::RunChanges;
 use super::transaction::{Outcome, Transaction};
@@ -58,6 +58,16 @@ requests! {
     /// The records with these revisions, as far as they exist and fit.
     Exact { stream: StreamName, revisions: Vec<Revision> } -> Page {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
+    /// Answers an encoded [`Query::Newest`] or [`Query::Records`] at once, with about `max` bytes.
+    StartPage { query: Bytes, max: u64 } -> PageStart {
+        wire: 3, features: PIECES, right: OwnRules, retry: WithQuorum
+    }
+
+    /// Up to `max` bytes of the body of a record. There are none if the record is gone.
+    BodyPiece { stream: StreamName, revision: Revision, offset: u64, max: u64 } -> Bytes {
+        wire: 4, features: PIECES, right: OwnRules, retry: WithQuorum
     }
 
     /// Keys with their attributes.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{ConsumerScan, Delivery, Record, Revision, RevisionSet, StreamName, Subject};
@@ -39,6 +40,22 @@ pub struct Page {
     pub has_gap: bool,
     /// Whether there are further records.
     pub has_more: bool,
+}
+
+impl Page {
+    /// The size of its records.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.records.iter().map(|record| record.size()).sum()
+    }
+}
+
+/// The first piece of a page.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PageStart {
+    /// The encoded answer to the query.
+    pub answer: Bytes,
+    /// The number of bytes that the body of its last record lacks.
+    pub missing: u64,
 }
 
 /// Whether a consumer has records for a reader.

@@ -6,6 +6,7 @@ pub(crate) mod digest;
 pub(crate) mod file_identities;
 pub(crate) mod host_queues;
 mod id_queue;
+pub(crate) mod parcels;
 pub(crate) mod protected_logs;
 pub(crate) mod receipts;
 mod recent;

@@ -7,7 +7,7 @@ use hivemind_types::wire::grants::Right;
 use imbl::OrdMap;
 
 use super::Stream;
-use crate::model::{RevisionSet, SESSIONS_TABLE, StreamName, StreamStatus};
+use crate::model::{PIECES_TABLE, RevisionSet, SESSIONS_TABLE, StreamName, StreamStatus};
 use crate::request::Refusal;
 use crate::request::access::{Access, AccessError};
 use crate::request::key_rights::{KeyRights, guard};
@@ -47,11 +47,15 @@ impl StreamMap {
 
     /// The state of all streams, in the order of their names.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = StreamStatus> {
-        self.iter().filter(|(name, _)| name.as_str() != SESSIONS_TABLE).map(|(name, stream)| stream.status(name))
+        self.iter().filter(|(name, _)| ![SESSIONS_TABLE, PIECES_TABLE].contains(&name.as_str())).map(|(name, stream)| stream.status(name))
     }
 
     /// The keys of a stream on which a request has a right.
     pub(crate) fn rights<'a>(&'a self, access: &'a Access<'a>, right: Right, stream: &'a StreamName) -> Result<KeyRights<'a>, AccessError> {
+        // No grant opens the pieces of others. Only a salvage may name their table.
+        if stream.as_str() == PIECES_TABLE && !(right == Right::Admin && self.contains_key(stream)) {
+            return Err(access.refusal(Right::Admin, "*", None));
+        }
         KeyRights::new(access, right, stream.as_str(), self.get(stream).and_then(Stream::protected))
     }
 

@@ -225,6 +225,16 @@ impl Stream {
         self.newest.up_from(start).map(|entry| entry.map(|(subject, newest)| (subject, newest.revision)))
     }
 
+    /// The last subject that is sorted before this one.
+    pub(super) fn subject_before(&self, subject: Subject) -> Result<Option<Subject>, FileError> {
+        Ok(self.newest.down_from(Bound::Excluded(subject)).next().transpose()?.map(|(found, _)| found))
+    }
+
+    /// `None` if the key does not exist, or has no lifetime.
+    pub(super) fn end_of_lifetime(&self, key: &Subject) -> Result<Option<Timestamp>, FileError> {
+        self.newest_revision(key)?.map_or(Ok(None), |revision| self.lifetimes.end_of(revision))
+    }
+
     /// The newest record of one subject.
     pub(super) fn stored(&self, subject: &Subject) -> Result<Option<StoredRecord>, ReadError> {
         self.newest_revision(subject)?.map_or(Ok(None), |revision| self.records.get(revision))
