@@ -1,8 +1,8 @@
 //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
 
 pub use hivemind_records::internal::{
-    Fetched, Operation, OperationRetry, Page, Query, QueryRetry, Refusal, Reply, Request, Ticket, Wanted, Written, answer_from_copy,
-    released, requests, wire,
+    Fetched, Operation, OperationRetry, Page, Piece, PieceSize, Query, QueryRetry, Refusal, Reply, Request, Ticket, Wanted, Written,
+    answer_from_copy, released, requests, wire,
 };
 
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
@@ -10,6 +10,7 @@ pub use crate::error::Refused;
 pub use crate::fenced_transaction::FencedTransaction;
 pub use crate::lock::{resume_lock_request, with_one_place};
 pub use crate::node_client::{ApiResponse, NodeClient, SendError};
+pub use crate::pieces::cross;
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
 pub use crate::waiter::{Waiter, has_lines};

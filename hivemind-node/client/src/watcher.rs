@@ -8,6 +8,7 @@ use hivemind_records::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use tokio::time::sleep;
 
 use super::key_pages::RecordSelection;
+use super::pieces::PageReader;
 use super::sending::Requests as _;
 use super::watch_cursor::{WatchCursor, has_news};
 use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
@@ -56,7 +57,7 @@ impl RegionClient {
         let filter = RecordSelection::filter_for_prefix(prefix);
         let mut cursor = WatchCursor::new(RecordSelection::new(self.table(), filter).with_prefix(prefix), ReadStart::Oldest);
         cursor.list(Consistency::Latest);
-        RecordWatcher { client: self.clone(), cursor, has_started: false, is_position_known: true, page: WATCH_BATCH }
+        RecordWatcher { client: self.clone(), cursor, has_started: false, is_position_known: true, page: WATCH_BATCH, pieces: None }
     }
 
     /// Reads the selected keys of a table with a quorum. Returns them, and a watcher for their changes.
@@ -87,6 +88,8 @@ pub struct RecordWatcher {
     is_position_known: bool,
     /// The maximum number of records in the next answer.
     page: u32,
+    /// Only for a copy of a table.
+    pieces: Option<Box<PageReader>>,
 }
 
 impl RecordWatcher {
@@ -96,6 +99,7 @@ impl RecordWatcher {
             cursor: WatchCursor::new(RecordSelection::new(stream, filter), from),
             has_started: false,
             page: WATCH_BATCH,
+            pieces: None,
             is_position_known: !matches!(from, ReadStart::After(_)),
         }
     }
@@ -157,7 +161,12 @@ impl RecordWatcher {
             }
             self.is_position_known = true;
         }
-        self.client.page(&self.cursor.next_query(self.page, true), self.cursor.consistency()).await
+        let query = self.cursor.next_query(self.page, true);
+        match &mut self.pieces {
+            // Boxed, because it would make the state of each watcher larger.
+            Some(pieces) => Box::pin(pieces.read(&self.client, &query, self.cursor.consistency())).await,
+            None => self.client.page(&query, self.cursor.consistency()).await,
+        }
     }
 
     async fn is_table(&self) -> Result<bool, ClientError> {
@@ -189,7 +198,7 @@ impl TableWatcher {
             watcher.cursor.list(Consistency::Stale);
         }
         // A copy is from the same Raft group, and must not depend on a quorum.
-        TableWatcher(RecordWatcher { is_position_known: true, page: FIRST_PAGE, ..watcher })
+        TableWatcher(RecordWatcher { is_position_known: true, page: FIRST_PAGE, pieces: Some(Box::default()), ..watcher })
     }
 
     /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.

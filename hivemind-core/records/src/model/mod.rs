@@ -22,12 +22,12 @@ pub use delivery::{Delivery, FailedRecord, Settlement};
 pub use lease::HeldLease;
 pub use limits::{DEFAULT_VERSIONS, MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS};
 pub(crate) use limits::{MAX_ANSWER_BYTES, MAX_COMMAND_BYTES};
-pub(crate) use names::{PIECES_TABLE, SHORT_BYTES};
-pub use piece::{Piece, PieceSize, reads_in_pieces};
 pub use names::{
     DEFAULT_TABLE, EVENTS, PROTECTED, REGISTRY, RUNS_STREAM, SESSIONS_TABLE, StreamName, StreamNameError, Subject, SubjectError,
     SubjectFilter,
 };
+pub(crate) use names::{PIECES_TABLE, SHORT_BYTES};
+pub use piece::{Piece, PieceSize, reads_in_pieces};
 pub(crate) use range_sums::{RangeSums, hash_of, hash_of_all};
 pub(crate) use record::record_size;
 pub use record::{NewRecord, ReadStart, Record, Revision};

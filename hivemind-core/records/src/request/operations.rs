@@ -24,8 +24,8 @@ use super::session::SessionCommand;
 use super::transaction::{Fence, Outcome, Transaction};
 use crate::model::clock_jumps::KnownDate;
 use crate::model::{
-    ConsumerConfig, Entry, NewRecord, Piece, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName,
-    Subject,
+    ConsumerConfig, Entry, NewRecord, Piece, RUNS_STREAM, ReadStart, Revision, RevisionSet, SessionId, Settlement, StreamConfig,
+    StreamName, Subject,
 };
 
 /// What happens if an operation is sent again, for a request with an `Idempotency-Key`.

@@ -242,7 +242,7 @@ pub(super) async fn ask_voters(
     let answer = node.query_group(group_of(node, client.region())?, request(client, wire::encode_query(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
     // On a ship, the node itself ends a wait without news, so that answer proves no contact.
-    if matches!(query, Query::Newest { .. } | Query::Records { wait: false, .. }) {
+    if matches!(query, Query::Newest { .. } | Query::Records { wait: false, .. } | Query::StartPage { .. }) {
         node.table_copies.silence.note_answer(client.region());
     }
     match wire::decode_answer(query, &answer).ok_or(ClientError::Unsupported)? {

@@ -7,6 +7,7 @@ mod listing;
 mod region_queue;
 mod sender;
 mod shares;
+mod stalls;
 mod store;
 
 use std::collections::{BTreeMap, BTreeSet};

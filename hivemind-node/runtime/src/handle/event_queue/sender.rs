@@ -2,31 +2,39 @@
 //!
 //! Each round sends the oldest events, with one command for each run of the same caller and stream. The commands travel together, and each
 //! requires the event before it. So a round takes one round trip, and keeps the order.
+//!
+//! A round is as large as one [`Piece`], and a larger event takes several. The region tells how much it has, so neither a cut of the link
+//! nor a restart wastes more than one piece.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_client::ClientError;
-use hivemind_client::internal::{Refusal, Request as _, requests, wire};
+use hivemind_client::internal::{Piece, PieceSize, Refusal, Reply, Request as _, cross, requests, wire};
 use hivemind_client::later::QueuedBatch;
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::NodeName;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{EVENTS, StreamConfig};
+use hivemind_core::wire::access::PresentedSecret;
+use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::Backoff;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep, timeout};
 
 use super::entry::Entry;
 use super::region_queue::RegionQueue;
+use super::stalls::{has_contact, report_stalls};
 use super::store::Store;
 use crate::driver::Request;
 use crate::handle::NodeHandle;
 use crate::handle::group_calls::{group_of, result_of};
 
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
+/// The approximate size of an event in a command, without its subject and body.
+const EVENT_OVERHEAD: usize = 16;
 /// The number of events in the first round, and in the one after a failure. It grows with each success.
 const FIRST_ROUND: usize = 16;
 const MAX_ROUND: usize = 1_000;
@@ -42,17 +50,34 @@ pub(super) struct Sender {
     queue: Arc<RegionQueue>,
     /// The maximum number of events in the next round.
     round: usize,
+    /// The maximum size of the next round.
+    size: PieceSize,
+    /// The id of the event that travels in pieces, and the number of its bytes that the region has confirmed.
+    confirmed: Option<(u128, u64)>,
+    /// Notified when a round has had an effect, or has a problem of its own.
+    progress: Arc<Notify>,
 }
 
 impl Sender {
     pub(super) fn new(node: &NodeHandle, queue: Arc<RegionQueue>) -> Self {
-        Sender { node: node.clone(), host: node.status().machine.name, queue, round: FIRST_ROUND }
+        Sender {
+            node: node.clone(),
+            host: node.status().machine.name,
+            queue,
+            round: FIRST_ROUND,
+            size: PieceSize::default(),
+            confirmed: None,
+            progress: Arc::default(),
+        }
     }
 
     /// Runs until the node has stopped.
     pub(super) async fn run(&mut self) {
         let node = self.node.clone();
+        let queue = Arc::clone(&self.queue);
+        let progress = Arc::clone(&self.progress);
         tokio::select! {
+            () = report_stalls(&node, &queue, &progress) => {}
             () = self.send_all() => {}
             _ = node.stopped() => {}
         }
@@ -63,9 +88,18 @@ impl Sender {
         let mut delays = RETRY_DELAYS;
         loop {
             let result = self.send_round().await;
-            self.report(result.as_ref().err());
+            // A refusal stays a problem between two contacts.
+            let is_unanswered = result.as_ref().is_err_and(is_temporary);
+            if !is_unanswered {
+                self.report(result.as_ref().err());
+                self.progress.notify_one();
+            }
             if result.is_err() {
                 self.round = FIRST_ROUND;
+                // Without a link, an attempt costs nothing, and the next contact may be short.
+                if is_unanswered && self.node.view().is_some_and(|view| !has_contact(&view)) {
+                    delays.reset();
+                }
                 sleep(delays.next_delay()).await;
                 continue;
             }
@@ -86,7 +120,15 @@ impl Sender {
         if entries.is_empty() {
             return Ok(());
         }
-        match self.write(&entries).await {
+        let written = if self.needs_pieces(&entries[0]) {
+            entries.truncate(1);
+            self.write_piece(&entries[0]).await
+        } else {
+            entries.truncate(count_within(&entries, self.size.bytes()));
+            self.write(&entries).await
+        };
+        match written {
+            Ok(0) => Ok(()),
             Ok(count) => self.confirm(entries, count).await,
             Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. })) => {
                 self.queue.run(move |store| store.refuse(&entries, &error.to_string())).await
@@ -99,9 +141,33 @@ impl Sender {
         }
     }
 
+    fn needs_pieces(&self, entry: &Entry) -> bool {
+        let has_begun = self.confirmed.is_some_and(|(id, _)| id == entry.id);
+        let is_large = entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.size.bytes() as usize);
+        (has_begun || is_large) && self.node.view().is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
+    }
+
+    /// Sends the next piece of an event. Returns 1 if the region has the whole event, and else 0.
+    async fn write_piece(&mut self, entry: &Entry) -> Result<usize, ClientError> {
+        let offset = self.confirmed.filter(|(id, _)| *id == entry.id).map_or(0, |(_, bytes)| bytes);
+        let mut event = entry.event.clone();
+        let body = std::mem::take(&mut event.body);
+        let piece = Piece::of(&body, offset, self.size.bytes());
+        let bytes = piece.bytes.len() as u64;
+        let mut batch = Box::new(self.empty_batch(entry));
+        batch.events.push(event);
+        let command = wire::encode_operation(&requests::WriteQueuedPiece { batch, piece }.into());
+        let call = self.propose(GroupRequest { body: command.into(), credential: self.credential_of(entry)? }).await?;
+        let reply = cross(&mut self.size, bytes, reply_to(call)).await??;
+        let arrived = requests::WriteQueuedPiece::typed_reply(reply).ok_or(ClientError::OutcomeUnknown)?;
+        self.confirmed = Some((entry.id, arrived));
+        Ok(usize::from(arrived == body.len() as u64))
+    }
+
     /// Returns how many of the events the region has, from the first one on. An error concerns the first command.
-    async fn write(&self, entries: &[Entry]) -> Result<usize, ClientError> {
+    async fn write(&mut self, entries: &[Entry]) -> Result<usize, ClientError> {
         let mut calls = Vec::new();
+        let mut bytes = 0;
         for run in entries.chunk_by(share_command).take(MAX_COMMANDS) {
             let command = match self.command_for(run, !calls.is_empty()) {
                 Ok(command) => command,
@@ -109,31 +175,39 @@ impl Sender {
                 Err(_) => break,
             };
             let is_large = command.body.len() > SMALL_COMMAND_BYTES;
+            bytes += command.body.len() as u64;
             calls.push((run.len(), self.propose(command).await?));
             if is_large {
                 break;
             }
         }
-        let mut count = 0;
-        for (length, call) in calls {
-            match arrived(call).await {
-                Ok(arrived) if arrived >= length => count += length,
-                Err(error) if count == 0 => return Err(error),
-                Ok(_) | Err(_) => break,
+        let outcomes = async {
+            let mut count = 0;
+            for (length, call) in calls {
+                match arrived(call).await {
+                    Ok(arrived) if arrived >= length => count += length,
+                    // A refusal has crossed the link too, and must not shrink the next round.
+                    Err(refusal @ ClientError::Refused(_)) if count == 0 => return Ok(Err(refusal)),
+                    Err(error) if count == 0 => return Err(error),
+                    Ok(_) | Err(_) => break,
+                }
             }
-        }
-        Ok(count)
+            Ok(Ok(count))
+        };
+        cross(&mut self.size, bytes, outcomes).await?
     }
 
     fn empty_batch(&self, first: &Entry) -> QueuedBatch {
         QueuedBatch::new(self.host.clone(), first.stream.clone(), Arc::clone(&first.caller.author), first.id)
     }
 
+    fn credential_of(&self, entry: &Entry) -> Result<Option<PresentedSecret>, ClientError> {
+        let Some(sealed) = &entry.caller.credential else { return Ok(None) };
+        Ok(Some(sealed.open(self.node.identity().keys()).ok_or(Refusal::Denied(AccessError::UnknownCredential))?))
+    }
+
     fn command_for(&self, run: &[Entry], needs_previous: bool) -> Result<GroupRequest, ClientError> {
-        let credential = match &run[0].caller.credential {
-            Some(sealed) => Some(sealed.open(self.node.identity().keys()).ok_or(Refusal::Denied(AccessError::UnknownCredential))?),
-            None => None,
-        };
+        let credential = self.credential_of(&run[0])?;
         let mut batch = self.empty_batch(&run[0]);
         batch.needs_previous = needs_previous;
         batch.events = run.iter().map(|entry| entry.event.clone()).collect();
@@ -180,19 +254,31 @@ impl Sender {
         self.queue.run(move |store| store.refuse(&run, &error.to_string())).await
     }
 
-    /// Shows what needs an operator. A missing link does not.
+    /// Shows what needs an operator.
     fn report(&self, error: Option<&ClientError>) {
-        use ClientError::{Busy, NotReady, OutcomeUnknown, Unavailable};
         let region = &self.queue.region;
-        let lasting = error.filter(|error| !matches!(error, Busy | NotReady { .. } | OutcomeUnknown | Unavailable));
         // The text of a problem must not change while it lasts.
-        let reason = lasting.map(|error| match error {
+        let reason = error.map(|error| match error {
             ClientError::Full { .. } => "the region is full; delete records, or lower the limits of its large streams".to_owned(),
             _ => error.to_string(),
         });
         let problem = reason.map(|reason| format!("queued events for the region {region} wait on this host: {reason}"));
         self.node.set_problems_of(&format!("queue sender {region}"), ProblemKind::Region, problem);
     }
+}
+
+fn is_temporary(error: &ClientError) -> bool {
+    matches!(error, ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable)
+}
+
+/// How many of the first events fit in this many bytes. At least one does.
+fn count_within(entries: &[Entry], max_bytes: u64) -> usize {
+    let mut bytes = 0;
+    let fitting = entries.iter().take_while(|entry| {
+        bytes += (entry.event.subject.as_str().len() + entry.event.body.len() + EVENT_OVERHEAD) as u64;
+        bytes <= max_bytes
+    });
+    fitting.count().max(1)
 }
 
 fn share_command(one: &Entry, next: &Entry) -> bool {
@@ -205,8 +291,12 @@ fn encode(batch: QueuedBatch) -> Vec<u8> {
 
 /// The number of consecutive events that the region has, from the first one of a command on.
 async fn arrived(call: oneshot::Receiver<GroupOutcome>) -> Result<usize, ClientError> {
-    let result = result_of(call.await.unwrap_or(GroupOutcome::Unknown))?;
-    let reply = wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)??;
+    let reply = reply_to(call).await??;
     let written = requests::WriteQueued::typed_reply(reply).ok_or(ClientError::OutcomeUnknown)?;
     Ok(written.count as usize)
+}
+
+async fn reply_to(call: oneshot::Receiver<GroupOutcome>) -> Result<Result<Reply, Refusal>, ClientError> {
+    let result = result_of(call.await.unwrap_or(GroupOutcome::Unknown))?;
+    wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
 }
