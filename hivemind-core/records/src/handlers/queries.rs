@@ -6,7 +6,8 @@ use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
 
 use super::{audit, browse, entries, host_events, transaction};
-use crate::model::{
+use crate::model::instance_filter::InstanceFilter;
+use crate::model::{REGISTRY, 
     ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, Piece, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter,
 };
 use crate::request::access::Access;
@@ -31,6 +32,10 @@ const MAX_RECORDS: usize = 10_000;
 struct Records<'a> {
     /// Whether the sender may read a subject.
     is_visible: &'a dyn Fn(&Subject) -> bool,
+    /// Selects among the records that match.
+    instances: Option<&'a InstanceFilter>,
+    /// Whether the sender follows changes, and so may have the former records of the keys.
+    follows_changes: bool,
     records: Vec<Arc<Record>>,
     limit: usize,
     bytes: u64,
@@ -39,7 +44,7 @@ struct Records<'a> {
 
 impl<'a> Records<'a> {
     fn new(limit: u32, max_bytes: u64, is_visible: &'a dyn Fn(&Subject) -> bool) -> Self {
-        Records { is_visible, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0, max_bytes }
+        Records { is_visible, instances: None, follows_changes: false, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0, max_bytes }
     }
 
     fn is_full(&self) -> bool {
@@ -49,6 +54,25 @@ impl<'a> Records<'a> {
     fn push(&mut self, record: Arc<Record>) {
         self.bytes += record.size();
         self.records.push(record);
+    }
+
+    /// Whether the sender wants a record that matches. It also wants one that replaces a selected one, to remove that from its copy.
+    fn is_wanted(&self, stream: &Stream, record: &StoredRecord) -> Result<bool, ReadError> {
+        let Some(instances) = self.instances else { return Ok(true) };
+        if let Some(is_selected) = instances.selects_key(&record.head) {
+            return Ok(is_selected);
+        }
+        let record = stream.load_for_reader(record.clone())?;
+        let is_selected = instances.selects(&record);
+        if is_selected || !self.follows_changes {
+            return Ok(is_selected);
+        }
+        let before = record.revision.previous();
+        let Some(former) = stream.history.version_at(&record.subject, before)? else { return Ok(!stream.history.reaches(before)) };
+        // If the former record cannot be read, one record too many does no harm.
+        let Ok(Some(former)) = stream.records.get(former.revision) else { return Ok(true) };
+        let former = stream.load_for_reader(former)?;
+        Ok(instances.selects(&former))
     }
 
     /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end,
@@ -66,7 +90,11 @@ impl<'a> Records<'a> {
             let next = candidate.map_err(E::into).and_then(|candidate| {
                 let subject = subject_of(&candidate);
                 let is_match = filter.matches(subject, stream.config.separator()) && (self.is_visible)(subject);
-                Ok((if is_match { read(candidate.clone())? } else { None }, candidate))
+                let record = if is_match { read(candidate.clone())? } else { None };
+                match record {
+                    Some(record) if self.is_wanted(stream, &record)? => Ok((Some(record), candidate)),
+                    _ => Ok((None, candidate)),
+                }
             });
             let (record, candidate) = match next {
                 // The reader gets all records before a lost one. Its next page has the error.
@@ -178,6 +206,9 @@ impl<'a> Reader<'a> {
         };
         let answer = match query {
             Query::Newest { stream, filter, prefix, after, limit } => {
+                let instances = instance_filter(stream, filter);
+                let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
+                let found = Records { instances: instances.as_ref(), ..Records::new(*limit, is_visible) };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
@@ -195,6 +226,9 @@ impl<'a> Reader<'a> {
                 return Ok(None);
             }
             Query::Records { stream, filter, from, limit, wait } => {
+                let instances = instance_filter(stream, filter);
+                let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
+                let found = Records { instances: instances.as_ref(), follows_changes: true, ..Records::new(*limit, is_visible) };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 match self.records(stream, filter, from, Records::new(*limit, self.page_bytes, is_visible), *wait && may_wait)? {
@@ -400,6 +434,10 @@ impl<'a> Reader<'a> {
         }
         Ok(Some(Search::Ended(Reply::Page(Page { records: found.records, through, has_gap, has_more: last.is_some() }))))
     }
+}
+
+fn instance_filter(stream: &StreamName, filter: &SubjectFilter) -> Option<InstanceFilter> {
+    if stream.as_str() == REGISTRY { InstanceFilter::of(filter) } else { None }
 }
 
 /// What must change before a query that waits can be answered.

@@ -5,6 +5,7 @@ pub(crate) mod clock_jumps;
 mod config;
 mod delivery;
 pub(crate) mod effect_hash;
+pub(crate) mod instance_filter;
 mod lease;
 mod limits;
 mod names;

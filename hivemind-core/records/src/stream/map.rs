@@ -7,7 +7,7 @@ use hivemind_types::wire::grants::Right;
 use imbl::OrdMap;
 
 use super::Stream;
-use crate::model::{PIECES_TABLE, RevisionSet, SESSIONS_TABLE, StreamName, StreamStatus};
+use crate::model::{REGISTRY, PIECES_TABLE, RevisionSet, SESSIONS_TABLE, StreamName, StreamStatus};
 use crate::request::Refusal;
 use crate::request::access::{Access, AccessError};
 use crate::request::key_rights::{KeyRights, guard};
@@ -56,7 +56,12 @@ impl StreamMap {
         if stream.as_str() == PIECES_TABLE && !(right == Right::Admin && self.contains_key(stream)) {
             return Err(access.refusal(Right::Admin, "*", None));
         }
-        KeyRights::new(access, right, stream.as_str(), self.get(stream).and_then(Stream::protected))
+        let protected = match self.get(stream) {
+            // With a grant on a path, a DNS server must be able to wait for the first entry.
+            None if right == Right::Read && stream.as_str() == REGISTRY => Some(&[][..]),
+            found => found.and_then(Stream::protected),
+        };
+        KeyRights::new(access, right, stream.as_str(), protected)
     }
 
     /// Like [`StreamMap::rights`], for a request about a key. If that is protected, a grant on the whole table would be the wrong advice.

@@ -9,6 +9,7 @@ mod effects;
 mod fences;
 mod files;
 mod history;
+mod instance_filters;
 mod lines;
 mod long_keys;
 mod misplaced_blocks;
