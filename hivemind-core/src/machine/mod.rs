@@ -68,7 +68,7 @@ pub(crate) mod health;
 pub(crate) mod interface;
 mod lifecycle;
 pub(crate) mod recovery;
-mod requests;
+pub(crate) mod requests;
 mod returning_hosts;
 pub(crate) mod routing;
 mod view_builder;

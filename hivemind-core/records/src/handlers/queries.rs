@@ -7,8 +7,9 @@ use hivemind_types::wire::grants::Right;
 
 use super::{audit, browse, entries, host_events, transaction};
 use crate::model::instance_filter::InstanceFilter;
-use crate::model::{REGISTRY, 
-    ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, Piece, ReadStart, Record, RegionTopic, Revision, StreamName, Subject, SubjectFilter,
+use crate::model::{
+    ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision, StreamName, Subject,
+    SubjectFilter,
 };
 use crate::request::access::Access;
 use crate::request::error::Fault;
@@ -44,7 +45,15 @@ struct Records<'a> {
 
 impl<'a> Records<'a> {
     fn new(limit: u32, max_bytes: u64, is_visible: &'a dyn Fn(&Subject) -> bool) -> Self {
-        Records { is_visible, instances: None, follows_changes: false, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0, max_bytes }
+        Records {
+            is_visible,
+            instances: None,
+            follows_changes: false,
+            records: Vec::new(),
+            limit: (limit as usize).clamp(1, MAX_RECORDS),
+            bytes: 0,
+            max_bytes,
+        }
     }
 
     fn is_full(&self) -> bool {

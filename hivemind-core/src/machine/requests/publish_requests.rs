@@ -9,6 +9,9 @@ use crate::machine::interface::effect::{PublishError, Reply};
 use crate::wire::host_config::Section;
 use crate::wire::member_info::RoleSpec;
 
+/// The section with what programs have announced on a host while its site was cut off. The node publishes it, and no role declares it.
+pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
+
 /// Requests of the driver to publish.
 #[derive(Debug, Default)]
 pub(crate) struct PublishRequests {
@@ -60,7 +63,7 @@ pub(crate) fn remove_undeclared(roles: &[RoleSpec], configs: &mut Configs, ctx: 
 }
 
 fn is_declared(kind: &SectionKind, roles: &[RoleSpec]) -> bool {
-    roles.iter().any(|role| role.publishes.contains(kind))
+    roles.iter().any(|role| role.publishes.contains(kind) || (kind.as_str() == ANNOUNCED_SECTION && !role.publishes.is_empty()))
 }
 
 fn check_sections(sections: &[Section], roles: &[RoleSpec]) -> Result<(), PublishError> {
