@@ -65,6 +65,7 @@ pub mod internal {
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::replica_panics::{assert_no_replica_panicked, entry_panic, stopped_state_machine};
     pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
+    pub use crate::machine::interface::overdue_leaders::overdue_leaders;
     pub use crate::machine::interface::source::{Source, SourceState};
     pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
     pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup};

@@ -403,6 +403,13 @@ impl Groups {
         }
     }
 
+    pub(crate) fn handle_closed_port(&mut self, node: NodeId) {
+        let led = self.groups.iter().filter(|(_, group)| group.replica.status.leader == Some(node));
+        for id in led.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.handle(id, ReplicaInput::PortClosed { node });
+        }
+    }
+
     fn handle(&mut self, id: GroupId, input: ReplicaInput) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.replica.push(input);

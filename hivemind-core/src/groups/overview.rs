@@ -148,6 +148,12 @@ impl<'a> Overview<'a> {
         self.replica(id)?.progress
     }
 
+    /// The leaders that have sent nothing to a replica for `patience`.
+    pub(crate) fn silent_leaders(self, patience: Duration, now: Time) -> BTreeSet<NodeId> {
+        let replicas = self.groups.values().map(|group| &group.replica.status);
+        replicas.filter(|status| status.time_without_leader(now) > patience).filter_map(|status| status.leader).collect()
+    }
+
     pub(crate) fn is_ready_to_stop(self) -> bool {
         self.groups.values().all(|group| !group.replica.status.delays_stop)
     }

@@ -83,6 +83,9 @@ pub(super) enum ReplicaInput {
     Unreachable {
         node: NodeId,
     },
+    PortClosed {
+        node: NodeId,
+    },
     /// Answer the query from the data of this node, now or when the data changes.
     Query {
         asker: Asker,

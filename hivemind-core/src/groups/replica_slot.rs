@@ -561,6 +561,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 }
                 group.handle_unreachable(node);
             }
+            ReplicaInput::PortClosed { node } => group.handle_closed_port(node),
             // The caller may have got an outcome together with its commit, and must then find its write.
             ReplicaInput::Query { asker, query } if !D::RUNS_PROGRAM && !group.has_applied_all() => self.unasked.push_back((asker, query)),
             ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),

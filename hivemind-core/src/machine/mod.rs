@@ -241,6 +241,11 @@ impl Machine {
                     self.groups.handle_unreachable(node);
                 }
             }
+            MachineInput::PortClosed { peer } => {
+                if let Some(node) = member_with_key(&peer) {
+                    self.groups.handle_closed_port(node);
+                }
+            }
             MachineInput::Link { peer, round_trip, has_progress } => {
                 self.timers.links.report(peer, round_trip, has_progress, self.now.time);
                 if let Some(node) = member_with_key(&peer) {

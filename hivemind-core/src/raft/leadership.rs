@@ -75,6 +75,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.raft.is_transferring_leadership()
     }
 
+    /// No program listens at the port of a node. If that is the leader, waiting for it is useless.
+    pub(crate) fn handle_closed_port(&mut self, node: NodeId) {
+        // A voter of version 0.1.2 would ignore the early candidate, which would lose its turn.
+        if self.has_digests && !self.is_leader() && self.leader() == Some(node) {
+            self.raft.end_lease();
+        }
+    }
+
     /// Makes the leader step down if its disk hangs and the other voters can elect a new leader. A leader cannot apply
     /// entries that are not on its own disk.
     pub(super) fn step_down_if_disk_hangs(&mut self, ctx: &Context<'_>) {

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::internal::overdue_leaders;
+use hivemind_core::machine::{Input, MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
     DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, RegionCommand, RegionQuery, StreamConfig, StreamName, Subject, SubjectFilter,
@@ -11,7 +12,7 @@ use hivemind_core::regions::{
 use hivemind_core::wire::codec;
 
 use crate::damaged_copies::VOTERS;
-use crate::network::{Network, SYNC, seconds};
+use crate::network::{Network, SYNC, keys_of, seconds};
 use crate::repeated_writes::cluster;
 
 const LEADER: &str = "v1";
@@ -246,5 +247,33 @@ fn a_follower_that_lacks_deferred_entries_delays_no_election() {
         let delay = callers.time_until(leads);
         // The first turn comes after 11 ticks, and the second one after 14.
         assert!(delay < callers.net.settings.raft.tick * 13, "{writer}: {delay:?}");
+    }
+}
+
+#[test]
+fn a_leader_whose_port_is_closed_is_replaced_before_the_election_timeout() {
+    for writer in FOLLOWERS {
+        let mut callers = Callers::new();
+        callers.write(writer, DEFAULT_TABLE);
+        callers.net.kill(LEADER);
+        let request = callers.start_write(writer, DEFAULT_TABLE);
+        let silence = callers.time_until(|net| FOLLOWERS.iter().all(|follower| !overdue_leaders(net.machine(follower)).is_empty()));
+        for follower in FOLLOWERS {
+            callers.net.handle(follower, MachineInput::PortClosed { peer: keys_of(LEADER).0 });
+        }
+        let delay = silence + callers.await_reply(writer, request);
+        assert!(delay < callers.net.settings.raft.tick * 8, "{writer}: {delay:?}");
+    }
+}
+
+#[test]
+fn a_leader_that_works_is_never_overdue_and_outlasts_a_false_report_of_its_port() {
+    let mut callers = Callers::new();
+    callers.net.run_checked(seconds(2), |net| assert!(VOTERS.iter().all(|voter| overdue_leaders(net.machine(voter)).is_empty())));
+    for follower in FOLLOWERS.repeat(4) {
+        callers.net.handle(follower, MachineInput::PortClosed { peer: keys_of(LEADER).0 });
+        callers.net.run(callers.net.settings.raft.tick * 9);
+        let region = callers.net.machine(LEADER).groups().find(|status| status.group == GLOBAL).expect("it has the region");
+        assert_eq!(region.leader, Some(callers.net.node(LEADER)));
     }
 }

@@ -61,7 +61,7 @@ pub use connection_table::SendOutcome;
 pub use hello::WireVersions;
 pub use inbox::{Inbox, TransportEvent};
 pub use partition_filter::PartitionFilter;
-pub use path_probe::{has_listener, has_small_mtu};
+pub use path_probe::{has_listener, has_small_mtu, is_port_closed};
 pub use settings::{HandshakeLimit, TransportSettings};
 pub use stats::{ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats};
 pub use tls::{ENROLL_ALPN, IdentityError, peer_certificate, peer_public_key};

@@ -42,6 +42,11 @@ pub async fn has_listener(address: SocketAddr) -> bool {
     matches!(is_answered(address, SMALL, MTU_ATTEMPTS).await, Ok(true))
 }
 
+/// Whether the machine at `address` answers that no program has this port (ICMP). Takes at most 200 ms.
+pub async fn is_port_closed(address: SocketAddr) -> bool {
+    is_answered(address, SMALL, 1).await.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+}
+
 /// Whether small packets reach the node at `address`, but not the large ones of QUIC. Takes at most 3 s.
 pub async fn has_small_mtu(address: SocketAddr) -> bool {
     has_listener(address).await && !is_answered(address, LARGE, 2 * MTU_ATTEMPTS).await.unwrap_or(false)

@@ -48,6 +48,12 @@ pub enum MachineInput {
         /// The key of the peer.
         peer: PublicKey,
     },
+    /// The machine of a peer has answered that no program listens at its port. See `internal::overdue_leaders`.
+    #[doc(hidden)]
+    PortClosed {
+        /// The key of the peer.
+        peer: PublicKey,
+    },
     /// A measurement of a connection. Report it when the round trip has changed much, and about every 200 ms while a frame takes that long
     /// and makes progress. A fast, idle connection needs no report.
     Link {

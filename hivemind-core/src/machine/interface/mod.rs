@@ -3,6 +3,7 @@
 pub(crate) mod applied_state;
 pub(super) mod effect;
 pub(super) mod input;
+pub(crate) mod overdue_leaders;
 pub(super) mod queries;
 pub(crate) mod source;
 pub(super) mod status;

@@ -49,6 +49,14 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.raft.set_randomized_election_timeout(timeout.min(2 * min_timeout - 1));
     }
 
+    /// Acts as if the leader had been silent for an election timeout. Its next message undoes that, and a candidate still needs a
+    /// majority whose leases have ended. No read relies on a lease.
+    pub(in crate::raft) fn end_lease(&mut self) {
+        let raft = &mut self.raft.raft;
+        let timeout = raft.election_timeout();
+        raft.election_elapsed = timeout.max(raft.election_elapsed);
+    }
+
     /// The follower whose turn is first may lack entries that the leader has deferred. It cannot win then, so this one takes its turn.
     pub(super) fn note_candidate(&mut self, message: &Message) {
         match message.get_msg_type() {

@@ -6,6 +6,7 @@ mod clock;
 mod disk_writer;
 mod errand_budget;
 mod job_threads;
+mod leader_probes;
 mod log_checker;
 mod log_reopener;
 mod outputs;
@@ -51,6 +52,7 @@ use errand_budget::ErrandBudget;
 use hivemind_storage::Storage;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
+use leader_probes::LeaderProbes;
 use log_checker::LogChecker;
 use log_reopener::LogReopener;
 use report_log::ReportLog;
@@ -207,6 +209,7 @@ impl Driver {
         DriverTask {
             needed_format: self.storage.needed_format(),
             reopener: self.storage.group_logs().map(LogReopener::new),
+            leader_probes: LeaderProbes::default(),
             log_checker: LogChecker::new(self.storage.log_checks()),
             disk: start_disk(self.storage, tasks).with_errands(self.errands),
             errand_budget: ErrandBudget::default(),
@@ -239,6 +242,7 @@ struct DriverTask {
     disk: DiskWriter,
     /// `None` without a data folder.
     reopener: Option<LogReopener>,
+    leader_probes: LeaderProbes,
     log_checker: LogChecker,
     workers: Arc<WorkerThreads>,
     errand_budget: ErrandBudget,
@@ -388,6 +392,7 @@ impl DriverTask {
             mode = &mut self.inputs.shutdown, if self.stop_deadline.is_none() => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
             result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
             result = self.log_checker.next_result() => Wakeup::Input(result),
+            result = self.leader_probes.next_result() => Wakeup::Input(result),
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             // Before the timers, whose deadlines they move.
             reports = self.transport.link_reports() => Wakeup::Links(reports),
@@ -449,6 +454,7 @@ impl DriverTask {
         self.workers.dispatch();
         // Timers fire often enough, so no request has to wait for this.
         if has_timeout || self.machine.awaits_group_logs() {
+            self.leader_probes.review(&self.machine);
             self.log_checker.review(requested_verifications(&self.machine));
             if let Some(reopener) = &mut self.reopener {
                 reopener.review(&mut self.machine, &mut self.disk).await;
