@@ -1,4 +1,7 @@
-//! Stores the state of a program before its node stops. The next program may have other rules, so it must find no command to replay.
+//! What a replica does before its node stops.
+//!
+//! A program stores its state: the next program may have other rules, so it must find no command to replay. A region of records only
+//! flushes the entries that its leader has deferred.
 
 use std::time::Duration;
 
@@ -7,7 +10,7 @@ use super::replicated_state::ReplicatedState;
 use super::{ReplicatedData, leader_moves};
 use crate::context::Context;
 use crate::injected_bug::InjectedBug;
-use crate::raft::{RaftGroup, StateMachine as _};
+use crate::raft::{Flush, RaftGroup, StateMachine as _};
 use crate::time::Time;
 
 /// The longest wait for other voters. They may be stopping too.
@@ -25,15 +28,26 @@ pub(super) enum OrderlyStop {
     /// It takes no further entries, applies the committed ones, and writes a snapshot.
     Saving,
     Ready,
+    /// A region of records has only this step and the next one. It keeps working in both.
+    Flushing {
+        flush: Flush,
+        until: Time,
+    },
+    Flushed,
 }
 
 impl OrderlyStop {
     /// A second call does nothing.
-    pub(super) fn begin<D: ReplicatedData>(&mut self, group: &mut RaftGroup<ReplicatedState<D>>, ctx: &Context<'_>) {
+    pub(super) fn begin<D: ReplicatedData>(&mut self, group: &mut RaftGroup<ReplicatedState<D>>, ctx: &mut Context<'_>) {
         if *self != OrderlyStop::Running {
             return;
         }
-        *self = OrderlyStop::Settling { through: group.last_index(), until: ctx.now.time + MAX_SETTLING_TIME };
+        let until = ctx.now.time + MAX_SETTLING_TIME;
+        if !D::RUNS_PROGRAM {
+            *self = OrderlyStop::Flushing { flush: group.begin_flush(ctx), until };
+            return;
+        }
+        *self = OrderlyStop::Settling { through: group.last_index(), until };
         // Only the first voter that can take over gets the leadership.
         for voter in group.state().map(|state| state.configuration().incoming).unwrap_or_default() {
             leader_moves::transfer(group, voter, ctx);
@@ -60,6 +74,19 @@ impl OrderlyStop {
         }
     }
 
+    /// Call this when the group has processed an input.
+    pub(super) fn notice_flush<D: ReplicatedData>(&mut self, group: &RaftGroup<ReplicatedState<D>>, ctx: &Context<'_>) {
+        if let OrderlyStop::Flushing { flush, until } = *self
+            && (ctx.now.time >= until || group.is_flushed(flush, ctx))
+        {
+            *self = OrderlyStop::Flushed;
+        }
+    }
+
+    pub(super) fn is_complete(self) -> bool {
+        matches!(self, OrderlyStop::Ready | OrderlyStop::Flushed)
+    }
+
     /// Whether other voters must answer the requests.
     pub(super) fn is_closed(self) -> bool {
         matches!(self, OrderlyStop::Saving | OrderlyStop::Ready)
@@ -68,7 +95,7 @@ impl OrderlyStop {
     /// Whether the replica must treat an input as if the node had stopped. Under load, the log would otherwise outrun each snapshot.
     pub(super) fn ignores(self, input: &ReplicaInput) -> bool {
         match self {
-            OrderlyStop::Running | OrderlyStop::Settling { .. } => false,
+            OrderlyStop::Running | OrderlyStop::Settling { .. } | OrderlyStop::Flushing { .. } | OrderlyStop::Flushed => false,
             OrderlyStop::Saving => matches!(
                 input,
                 ReplicaInput::Message { .. }

@@ -589,6 +589,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 true => group.process(ctx),
                 false => is_applied = group.process_log(ctx),
             }
+            self.orderly_stop.notice_flush(group, ctx);
             self.outputs.extend(group.take_job().map(ReplicaOutput::Job));
             if D::RUNS_PROGRAM {
                 is_applied &= self.program.end_turn(group, may_use_data, &self.admission.rules, &mut self.outputs, ctx);
@@ -612,7 +613,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                         has_appended = true;
                     }
                     // The owner processes again after each output. That would repeat a refused command for ever.
-                    GroupOutput::Outcome { id, .. } if RaftGroup::<ReplicatedState<D>>::is_internal(id) => {}
+                    GroupOutput::Outcome { id, .. } | GroupOutput::ReadIndex { id, .. }
+                        if RaftGroup::<ReplicatedState<D>>::is_internal(id) => {}
                     GroupOutput::Outcome { id, outcome } => self.outputs.push_back(ReplicaOutput::Outcome { id, outcome }),
                     GroupOutput::ReadIndex { id, index } => self.outputs.push_back(ReplicaOutput::ReadIndex { id, index }),
                     GroupOutput::EntriesForgotten => self.outputs.push_back(ReplicaOutput::EntriesForgotten),
@@ -665,7 +667,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             is_in_repair: group.has_diverged() || self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
             comparison: self.versions.status(group),
             would_replay: D::RUNS_PROGRAM && !group.has_nothing_to_replay(),
-            delays_stop: D::RUNS_PROGRAM && self.orderly_stop != OrderlyStop::Ready,
+            delays_stop: (D::RUNS_PROGRAM || group.may_defer()) && !self.orderly_stop.is_complete(),
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
             jumps: self.clock_guard.status(group),

@@ -1,6 +1,6 @@
 //! When this node last heard each voter or learner, and a leader.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::ids::NodeId;
@@ -8,21 +8,34 @@ use crate::time::Time;
 
 pub(super) struct Contacts {
     heard_at: BTreeMap<NodeId, Time>,
+    /// Those whose connection has ended since.
+    disconnected: BTreeSet<NodeId>,
     /// The start of the group counts too, and so does the end of this node's own leadership.
     pub(super) leader_heard_at: Time,
 }
 
 impl Contacts {
     pub(super) fn new(now: Time) -> Self {
-        Contacts { heard_at: BTreeMap::new(), leader_heard_at: now }
+        Contacts { heard_at: BTreeMap::new(), disconnected: BTreeSet::new(), leader_heard_at: now }
     }
 
     /// A valid Raft message has arrived.
     pub(super) fn record(&mut self, from: NodeId, leader: Option<NodeId>, now: Time) {
         self.heard_at.insert(from, now);
+        self.disconnected.remove(&from);
         if leader == Some(from) {
             self.leader_heard_at = now;
         }
+    }
+
+    pub(super) fn on_disconnected(&mut self, node: NodeId) {
+        if self.heard_at.contains_key(&node) {
+            self.disconnected.insert(node);
+        }
+    }
+
+    pub(super) fn is_disconnected(&self, node: NodeId) -> bool {
+        self.disconnected.contains(&node)
     }
 
     pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
@@ -35,5 +48,6 @@ impl Contacts {
 
     pub(super) fn retain(&mut self, is_in_group: impl Fn(NodeId) -> bool) {
         self.heard_at.retain(|node, _| is_in_group(*node));
+        self.disconnected.retain(|node| is_in_group(*node));
     }
 }

@@ -148,6 +148,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Handles a lost connection. Raft sends unacknowledged messages again.
     pub(crate) fn handle_unreachable(&mut self, node: NodeId) {
+        self.contacts.on_disconnected(node);
         self.raft.report_unreachable(node);
     }
 }

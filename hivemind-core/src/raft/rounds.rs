@@ -163,6 +163,13 @@ impl Rounds {
         }
     }
 
+    /// Lets all followers count as having readers, until they tell the leader about these again.
+    pub(super) fn stop_deferring(&mut self) {
+        for follower in self.followers.values_mut() {
+            follower.read_through = None;
+        }
+    }
+
     pub(super) fn on_reader(&mut self, node: NodeId) {
         if let Some(through) = self.followers.get_mut(&node.as_u64()).and_then(|follower| follower.read_through.as_mut()) {
             *through = self.last_index + READER_ENTRIES;

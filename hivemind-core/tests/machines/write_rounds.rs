@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::internal::overdue_leaders;
+use hivemind_core::internal::{is_ready_to_stop, overdue_leaders};
 use hivemind_core::machine::{Input, MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
@@ -90,6 +90,11 @@ impl Callers {
     fn write(&mut self, at: &str, stream: &str) -> Duration {
         let request = self.start_write(at, stream);
         self.await_reply(at, request)
+    }
+
+    fn prepare_stop(&mut self, at: &str) -> Duration {
+        self.net.handle(at, MachineInput::PrepareStop);
+        self.time_until(|net| is_ready_to_stop(net.machine(at)))
     }
 
     fn syncs(&self) -> u64 {
@@ -275,5 +280,39 @@ fn a_leader_that_works_is_never_overdue_and_outlasts_a_false_report_of_its_port(
         callers.net.run(callers.net.settings.raft.tick * 9);
         let region = callers.net.machine(LEADER).groups().find(|status| status.group == GLOBAL).expect("it has the region");
         assert_eq!(region.leader, Some(callers.net.node(LEADER)));
+    }
+}
+
+#[test]
+fn a_follower_that_stops_first_gets_all_confirmed_writes() {
+    for follower in FOLLOWERS {
+        let mut callers = Callers::new();
+        callers.write(LEADER, DEFAULT_TABLE);
+        assert!(callers.prepare_stop(follower) <= ROUND * 2);
+        assert!(is_current(&callers.net, follower));
+    }
+}
+
+#[test]
+fn a_leader_that_stops_first_gives_all_confirmed_writes_to_each_follower() {
+    let mut callers = Callers::new();
+    callers.write(LEADER, DEFAULT_TABLE);
+    assert!(callers.prepare_stop(LEADER) <= ROUND * 2);
+    assert!(FOLLOWERS.iter().all(|follower| is_current(&callers.net, follower)));
+}
+
+#[test]
+fn a_stop_waits_briefly_for_a_silent_voter_and_not_for_one_that_has_stopped() {
+    for (gone, stopping) in [(LEADER, "v2"), ("v2", LEADER)] {
+        for has_said_so in [false, true] {
+            let mut callers = Callers::new();
+            callers.net.kill(gone);
+            callers.start_write(stopping, DEFAULT_TABLE);
+            callers.net.run(ROUND * 4);
+            if has_said_so {
+                callers.net.handle(stopping, MachineInput::Disconnected { peer: keys_of(gone).0 });
+            }
+            assert_eq!(callers.prepare_stop(stopping) <= ROUND * 2, has_said_so, "{stopping}");
+        }
     }
 }

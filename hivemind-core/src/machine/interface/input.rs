@@ -250,8 +250,8 @@ pub enum MachineInput {
         /// The voter that should lead.
         target: NodeId,
     },
-    /// The node is about to stop. The state machines of programs store their states, and do not continue afterwards. The driver goes on
-    /// until `internal::is_ready_to_stop`.
+    /// The node is about to stop. The state machines of programs store their states, and do not continue afterwards. Regions flush
+    /// their deferred entries. The driver goes on until `internal::is_ready_to_stop`.
     #[doc(hidden)]
     PrepareStop,
     /// Asks the leader of a region or of the control plane to compare the copies now. It obeys the voters of the group and of the cluster.

@@ -2,7 +2,7 @@
 
 use crate::machine::Machine;
 
-/// Whether no state machine of a program has anything left to store. See [`PrepareStop`](crate::machine::MachineInput::PrepareStop).
+/// Whether no replica has anything left to store or to flush. See [`PrepareStop`](crate::machine::MachineInput::PrepareStop).
 pub fn is_ready_to_stop(machine: &Machine) -> bool {
     machine.groups.overview().is_ready_to_stop()
 }

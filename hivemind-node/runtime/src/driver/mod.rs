@@ -64,6 +64,8 @@ use workers::WorkerThreads;
 const MAX_BATCH: usize = 256;
 /// How long an orderly stop waits for the snapshots of a program, whose code may hang. systemd kills a service after 90 s.
 const MAX_STOP_TIME: Duration = Duration::from_secs(60);
+/// The same if no program has anything to store. The worker of a region may hang on its disk.
+const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
 
 /// How to stop a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -230,7 +232,7 @@ impl Driver {
             unsent: BTreeSet::new(),
             withheld: BTreeMap::new(),
             former_addresses: self.former_addresses,
-            stop_deadline: None,
+            stopping_since: None,
         }
     }
 }
@@ -267,7 +269,7 @@ struct DriverTask {
     /// See [`Driver::check_at_first_frame`]. Empty afterwards.
     former_addresses: Vec<SocketAddr>,
     /// Set during an orderly stop.
-    stop_deadline: Option<Instant>,
+    stopping_since: Option<Instant>,
     log: ReportLog,
 }
 
@@ -313,7 +315,9 @@ impl DriverTask {
 
     /// Whether an orderly stop has nothing more to wait for. The timers of the machine make sure that this is asked often.
     fn is_stop_due(&self) -> bool {
-        self.stop_deadline.is_some_and(|deadline| is_ready_to_stop(&self.machine) || Instant::now() >= deadline)
+        let Some(since) = self.stopping_since else { return false };
+        let limit = if unsaved_state_machines(&self.machine).is_empty() { MAX_FLUSH_TIME } else { MAX_STOP_TIME };
+        is_ready_to_stop(&self.machine) || since.elapsed() >= limit
     }
 
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
@@ -346,7 +350,7 @@ impl DriverTask {
             }
             Wakeup::Shutdown(ShutdownMode::Graceful) if is_ready_to_stop(&self.machine) => return Err(StopReason::Requested),
             Wakeup::Shutdown(ShutdownMode::Graceful) => {
-                self.stop_deadline = Some(Instant::now() + MAX_STOP_TIME);
+                self.stopping_since = Some(Instant::now());
                 Some(AcceptedRequest::Input(MachineInput::PrepareStop))
             }
             Wakeup::Shutdown(ShutdownMode::Abrupt) => return Err(StopReason::Killed),
@@ -389,7 +393,7 @@ impl DriverTask {
         let is_unsent = !self.unsent.is_empty();
         tokio::select! {
             biased;
-            mode = &mut self.inputs.shutdown, if self.stop_deadline.is_none() => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
+            mode = &mut self.inputs.shutdown, if self.stopping_since.is_none() => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
             result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
             result = self.log_checker.next_result() => Wakeup::Input(result),
             result = self.leader_probes.next_result() => Wakeup::Input(result),
