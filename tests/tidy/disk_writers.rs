@@ -81,6 +81,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("storage/src/start_reserve.rs", Asks),
     ("storage/src/stopped_folder.rs", Outside),
     ("roles/dns_processor/src/last_valid_store.rs", Small),
+    ("roles/host/src/services/journal.rs", Small),
     ("roles/host/src/services/store.rs", Small),
     ("roles/nginx/src/certificates.rs", Outside),
     ("roles/nginx/src/install.rs", Outside),

@@ -13,6 +13,7 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_runtime::ReadError;
+use hivemind_sections::ServiceRegistry;
 use hivemind_services::catalog::{Catalog, SharedCatalog, is_collecting};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -135,8 +136,19 @@ impl RequestContext {
         }
     }
 
+    /// Waits until the view has the registrations that this host has confirmed.
+    async fn wait_for_own_services(&self) {
+        let Some(registry) = self.app.handle.role_handle::<ServiceRegistry>() else { return };
+        let node = &self.app.handle;
+        registry
+            .publish_deferred(|seq| node.wait_for_view(move |view| view.configs.get(&view.node).is_none_or(|own| own.config.seq >= seq)))
+            .await;
+    }
+
     /// Waits while the node has only a part of the services, as after its start.
     pub(super) async fn wait_for_services(&self) -> Result<(), ApiError> {
+        // If the disk of this host hangs, it must still list the services of the others.
+        let _ = timeout_at(self.deadline.min(Instant::now() + COLLECTING_PATIENCE), self.wait_for_own_services()).await;
         if !is_collecting(&*self.view()?) {
             return Ok(());
         }

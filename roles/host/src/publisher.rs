@@ -11,13 +11,13 @@ use hivemind_types::ids::Seq;
 use hivemind_types::role::{PublishSectionsError, RoleContext};
 use hivemind_types::wire::host_config::Section;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::file::{HostDefinition, HostFile, HostFileRules};
 use crate::folder_change::FolderUpdate;
 use crate::own_addresses::foreign_address;
 use crate::role::ClusterFacts;
-use crate::services::{OwnServices, Policy, stopped};
+use crate::services::{Burst, OwnServices, Policy, stopped};
 use crate::watch::FolderWatch;
 
 /// Requests that may wait.
@@ -58,6 +58,9 @@ pub(crate) struct Publisher<'a> {
     settings: &'a HostSettings,
     watch: &'a mut FolderWatch,
     services: OwnServices,
+    burst: Burst,
+    /// About when the last clients have their answers.
+    answered_at: Instant,
     /// The content of the host files. `None` while they have never been valid.
     host: Option<HostDefinition>,
     /// Whether that content is not published yet.
@@ -88,6 +91,8 @@ impl<'a> Publisher<'a> {
             settings,
             watch,
             services: OwnServices::start(policy, node.data_dir.as_deref(), problems),
+            burst: Burst::default(),
+            answered_at: Instant::now(),
             host: None,
             has_new_content: false,
             refused: None,
@@ -101,6 +106,7 @@ impl<'a> Publisher<'a> {
     /// Reads the host files, and the state of the former process.
     pub(crate) async fn start(&mut self, first: FolderUpdate) {
         self.update_files(first).await;
+        self.settle().await;
         self.services.take_over().await;
     }
 
@@ -113,6 +119,7 @@ impl<'a> Publisher<'a> {
     pub(crate) async fn run(&mut self, requests: &mut mpsc::Receiver<Request>, mut facts: watch::Receiver<ClusterFacts>) {
         self.services.wait_for_first_results().await;
         loop {
+            self.follow_burst(requests).await;
             self.publish_changes().await;
             let maintenance = self.services.maintenance_due();
             let mut batch = Vec::new();
@@ -132,16 +139,54 @@ impl<'a> Publisher<'a> {
                 () = at(self.recheck) => {
                     self.recheck = None;
                     self.services.registered_file.read_again(self.watch).await;
+                    self.settle().await;
                     self.report_problems();
                 }
             }
         }
     }
 
-    /// Carries out requests, and answers them when their changes are published.
+    /// Takes only requests while registrations are deferred, and then settles these.
+    async fn follow_burst(&mut self, requests: &mut mpsc::Receiver<Request>) {
+        while let Some(deadline) = self.burst.deadline() {
+            let mut batch = Vec::new();
+            let received = timeout_at(deadline, requests.recv_many(&mut batch, BATCH)).await;
+            match received {
+                Ok(1..) => self.answer(batch).await,
+                _ => self.settle().await,
+            }
+        }
+    }
+
+    /// Takes in what earlier requests have written to the journal, or to a host file.
+    async fn settle(&mut self) {
+        self.burst.on_settled();
+        self.services.settle(self.watch).await;
+        while let Some(update) = self.watch.ready_update() {
+            self.update_files(update).await;
+        }
+    }
+
+    /// Whether nothing keeps a new service from being published.
+    fn is_in_order(&self) -> bool {
+        self.host.is_some() && self.file_errors.is_empty() && self.refused.is_none() && self.outcome.is_ok()
+    }
+
+    /// Carries out requests, and answers them when their changes are published or deferred.
     async fn answer(&mut self, batch: Vec<Request>) {
         let mut responses = Vec::new();
+        let started_at = Instant::now();
+        self.burst.on_pause(self.answered_at.elapsed());
         for (request, reply) in batch {
+            if self.burst.admit(&request)
+                && self.is_in_order()
+                && let Some(response) = self.services.defer(&request).await
+            {
+                self.burst.on_deferred();
+                drop(reply.send(Ok(response)));
+                continue;
+            }
+            self.settle().await;
             self.services.is_ephemeral |= request.is_ephemeral;
             self.services.is_shutting_down |= request.is_shutting_down;
             self.services.has_changed |= request.is_ephemeral || request.is_shutting_down;
@@ -152,11 +197,14 @@ impl<'a> Publisher<'a> {
             let response = self.services.handle(&request, self.watch).await;
             responses.push((response, request.dry_run || request.changes.is_empty(), reply));
             // The next request must see a service that this one has written to a file.
-            while let Some(update) = self.watch.ready_update() {
-                self.update_files(update).await;
-            }
+            self.settle().await;
         }
-        self.publish_changes().await;
+        if !responses.is_empty() {
+            self.settle().await;
+            self.publish_changes().await;
+        }
+        // A client may also wait until a role has decoded the new config, which takes about as long again.
+        self.answered_at = Instant::now() + started_at.elapsed();
         for (mut response, only_reads, reply) in responses {
             match (&mut response, &self.outcome) {
                 (Ok(response), Ok(seq)) => response.seq = *seq,
@@ -230,7 +278,7 @@ impl<'a> Publisher<'a> {
         let file = self.host.as_ref().map(|host| &host.file);
         let foreign = file.and_then(|file| foreign_address(file, &self.node.addresses));
         // The machine may get the address later, for example from a VPN. And no watch covers the data folder.
-        if foreign.is_some() || self.file_errors.contains_key(&self.services.registered_file.0) {
+        if foreign.is_some() || self.services.has_failed_to_settle() || self.file_errors.contains_key(&self.services.registered_file.0) {
             self.recheck.get_or_insert(Instant::now() + RECHECK_INTERVAL);
         }
         let mut problems: Vec<String> = self.file_errors.values().flatten().cloned().collect();

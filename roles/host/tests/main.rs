@@ -1,6 +1,7 @@
 //! Tests of the role `host`.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod bursts;
 mod check_tables;
 mod folder_watch;
 mod fresh_results;

@@ -23,11 +23,11 @@ async fn register(host: &Host, caller: u64, ids: Range<u16>, port: u16) -> Resul
     host.registry.change(request).await.map(drop)
 }
 
-async fn enable_reserves(host: &mut Host) {
+pub(crate) async fn enable_reserves(host: &mut Host) {
     host.role.apply(Arc::new(Some(ClusterFacts { has_reserves: true, ..ClusterFacts::default() }))).await.unwrap();
 }
 
-async fn until_published(host: &mut Host, instances: usize) {
+pub(crate) async fn until_published(host: &mut Host, instances: usize) {
     while host.next_section().await.entries.len() != instances {}
 }
 

@@ -233,6 +233,7 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
     let mut to_host = ChangeRequest::new(vec![change.clone()]);
     to_host.requester = requester(request, by);
     to_host.dry_run = dry_run;
+    to_host.may_defer = matches!(change, Change::Define(_));
     to_host.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let mut warning = None;
     to_host.in_registry = in_registry(request, &view, &change).await.unwrap_or_else(|error| {

@@ -34,6 +34,7 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
     change.requester.is_limited = removes || grants.as_ref().is_some_and(|grants| !grants.allow_registration("*"));
     change.requester.grants = grants;
     change.keeps_reports = true;
+    change.may_defer = matches!(change.changes.first(), Some(Change::Put(_)));
     change.in_registry = RegistryHost::of(&view, view.node).unwrap_or_default().entries;
     change.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let no_role = || Refusal::failed("this node publishes no services; add the table [roles.host] to its node.toml, and restart it");
@@ -43,7 +44,7 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
         response => response?.seq,
     };
     // The change is stored, even if it is not visible in time.
-    drop(timeout(PATIENCE, request.directory.clone().wait_for(|directory| !directory.is_complete || directory.own_seq >= seq)).await);
+    let _ = timeout(PATIENCE, request.wait_for_own_config(seq)).await;
     Ok(Response::default())
 }
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use hivemind_client::later::{ANONYMOUS, Sender};
 use hivemind_client::{ApiCall, ApiNode, KeyClient, RegionClient, Retry, idempotency_key};
 use hivemind_client::{Consistency, NodeSide as _};
-use hivemind_types::ids::NodeId;
+use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::{Grants, Right};
@@ -194,8 +194,26 @@ impl<'a> Request<'a> {
         self.right()?.ok_or_else(|| Refusal::denied("send a credential with the right read as the token")).and_then(|_| self.view())
     }
 
+    /// Waits until the directory has the registrations that this host has confirmed.
+    async fn wait_for_own_services(&self) {
+        let Some(registry) = self.node.services() else { return };
+        registry.publish_deferred(|seq| self.wait_for_own_config(seq)).await;
+        // Another reader may have had them published just now. The directory follows only complete views.
+        let Some(view) = self.node.view().filter(|view| !view.condition.incomplete && view.cluster_state.is_full()) else { return };
+        if let Some(own) = view.configs.get(&view.node) {
+            self.wait_for_own_config(own.config.seq).await;
+        }
+    }
+
+    pub(super) async fn wait_for_own_config(&self, seq: Seq) {
+        let mut directory = self.directory.clone();
+        drop(directory.wait_for(|directory| !directory.is_complete || directory.own_seq >= seq).await);
+    }
+
     /// The directory, as soon as it has all hosts.
     pub(super) async fn complete_directory(&self) -> Result<watch::Receiver<Arc<Directory>>, Refusal> {
+        // If the disk of this host hangs, it must still list the services of the others.
+        let _ = timeout(PATIENCE, self.wait_for_own_services()).await;
         let mut directory = self.directory.clone();
         let is_complete = matches!(timeout(PATIENCE, directory.wait_for(|directory| directory.is_complete)).await, Ok(Ok(_)));
         is_complete.then_some(directory).ok_or_else(|| Refusal::failed("this node does not know all services yet; see `hivemind status`"))

@@ -48,6 +48,8 @@ pub(super) struct Effects {
     /// The services are at most this large afterwards. Only known for an [addition](Self::addition_to).
     pub(super) size_bound: Option<ServicesSize>,
     pub(super) edits: Edits,
+    /// The last service without an id that it defines.
+    pub(super) defined: ServiceDefinitions,
     /// The new report of each check. `None`: it starts without one.
     pub(super) reports: Vec<(CheckKey, CheckSpec, Option<Health>)>,
     /// The instances whose checks start again. A resume has the same effect.
@@ -209,6 +211,7 @@ impl Draft<'_> {
         self.effects.not_in_files.push(entry.key());
         self.effects.grows = true;
         self.effects.concerned.push(entry.into());
+        self.effects.defined = services;
         Ok(())
     }
 

@@ -1,6 +1,8 @@
 //! The services of this host, from host files and from clients, with their drains and their health.
 
+mod burst;
 mod draft;
+mod journal;
 mod last_stop;
 mod registered_file;
 mod registrations;
@@ -21,8 +23,11 @@ use hivemind_supervisor::ProblemSources;
 use hivemind_types::wire::feature::SERVICES_2;
 use tokio::time::{Instant, timeout};
 
+pub(crate) use self::burst::Burst;
+use self::burst::Unsettled;
 pub(crate) use self::draft::Policy;
 use self::draft::{Draft, Effects};
+use self::journal::Journal;
 use self::last_stop::{Handover, LastStop, LastStopFile};
 use self::registered_file::ServiceTables;
 pub(crate) use self::registered_file::{RegisteredFile, stopped};
@@ -42,6 +47,8 @@ const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct OwnServices {
     policy: Policy,
     store: Store,
+    journal: Journal,
+    unsettled: Unsettled,
     last_stop: LastStopFile,
     /// The labels that the node has sent last.
     pub(crate) labels: Vec<String>,
@@ -54,6 +61,7 @@ pub(crate) struct OwnServices {
     pub(crate) registered_file: RegisteredFile,
     /// The services of the host files. `None` while these have never been valid.
     in_files: Option<Arc<ServiceDefinitions>>,
+    keys_in_files: BTreeSet<ServiceKey>,
     registrations: Registrations,
     /// All services are at most this large. `None` after a change other than an addition.
     size_bound: Option<ServicesSize>,
@@ -71,10 +79,19 @@ pub(crate) struct OwnServices {
 impl OwnServices {
     /// Without a data folder, no requests may arrive.
     pub(crate) fn start(policy: Policy, data_dir: Option<&Path>, problems: ProblemSources) -> Self {
-        let (store, registrations, reports) = data_dir.map(Store::open).unwrap_or_default();
+        let (mut store, registrations, reports) = data_dir.map(Store::open).unwrap_or_default();
+        let (journal, additions) = match data_dir.map(Journal::open).transpose() {
+            Ok(opened) => opened.unwrap_or_default(),
+            Err(damage) => {
+                store.damage.get_or_insert(damage);
+                Default::default()
+            }
+        };
         let mut services = OwnServices {
             policy,
             store,
+            journal,
+            unsettled: Unsettled::default(),
             last_stop: LastStopFile::new(data_dir),
             labels: Vec::new(),
             is_ephemeral: false,
@@ -83,6 +100,7 @@ impl OwnServices {
             host_resume_keeps_reports: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
+            keys_in_files: BTreeSet::new(),
             size_bound: None,
             registrations,
             reports,
@@ -92,6 +110,9 @@ impl OwnServices {
             checks: HealthChecks::new(problems),
             has_changed: true,
         };
+        for addition in additions {
+            services.add(addition);
+        }
         services.checks.set(&services.all(), &services.reports);
         services
     }
@@ -167,7 +188,8 @@ impl OwnServices {
 
     /// The damaged files, and the drains of failed rollouts.
     pub(crate) fn problems(&self) -> impl Iterator<Item = String> {
-        self.store.damage.iter().chain(&self.store.lost_drains).cloned().chain(self.registrations.rollout_drains.problems())
+        let of_files = self.store.damage.iter().chain(&self.store.lost_drains).chain(&self.unsettled.failure);
+        of_files.cloned().chain(self.registrations.rollout_drains.problems())
     }
 
     /// Continues with a new content of the host files.
@@ -180,6 +202,7 @@ impl OwnServices {
         self.store.save_last_valid(host).await;
         self.size_bound = None;
         self.in_files = Some(Arc::new(host.services.clone()));
+        self.keys_in_files = host.services.entries.iter().map(ServiceEntry::key).collect();
         if self.update_checks() {
             self.save_reports().await;
         }
@@ -209,6 +232,12 @@ impl OwnServices {
             && !matches!(&request.changes[..], [change] if is_by_name(change))
         {
             return Err(Unavailable(damage.clone()));
+        }
+        // After a restart, the journal would undo such a change.
+        if let Some(failure) = &self.unsettled.failure
+            && !request.changes.iter().all(|change| matches!(change, Change::Report(..) | Change::ReportCheck(..)))
+        {
+            return Err(Unavailable(failure.clone()));
         }
         let mut response = ChangeResponse::default();
         if request.changes.is_empty() {

@@ -57,10 +57,12 @@ impl ServiceTables {
 
     pub(super) fn edit(&mut self, edits: &Edits) {
         self.service.retain(|table| key_of(table).is_none_or(|key| edits.get(&key) != Some(&None)));
+        let positions: BTreeMap<ServiceKey, usize> =
+            self.service.iter().enumerate().filter_map(|(position, table)| Some((key_of(table)?, position))).collect();
         for (key, table) in edits {
             let Some(table) = table.clone() else { continue };
-            match self.service.iter_mut().find(|other| key_of(other).as_ref() == Some(key)) {
-                Some(existing) => *existing = table,
+            match positions.get(key) {
+                Some(&position) => self.service[position] = table,
                 None => self.service.push(table),
             }
         }
@@ -86,6 +88,10 @@ impl RegisteredFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => Some(FileContent::Unreadable { reason: error.to_string() }),
         }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        fs::metadata(&self.0).map_or(0, |metadata| metadata.len() as usize)
     }
 
     /// Reads the file again if it has errors, because a person may have corrected or removed it.

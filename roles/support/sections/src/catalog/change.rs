@@ -102,6 +102,9 @@ pub struct ChangeRequest {
     /// Whether a resume keeps the reports of checks with a TTL, as Consul's clients expect. Probes start again in any case.
     /// Without changes, the request says that about the resume of the whole host that follows it.
     pub keeps_reports: bool,
+    /// Whether the host may answer this registration when it is durable, and publish it with the next ones.
+    #[doc(hidden)]
+    pub may_defer: bool,
 }
 
 impl ChangeRequest {
@@ -123,6 +126,9 @@ pub struct ChangeResponse {
     pub seq: Seq,
     /// If the request only reads: the services of the host, with the latest results. For a [`Change::Recheck`], only its instances.
     pub services: HostServices,
+    /// Whether the config lacks the changes yet. The version is then 0.
+    #[doc(hidden)]
+    pub is_deferred: bool,
 }
 
 /// Why a host refused a request. Each text says what is wrong and what to do.
