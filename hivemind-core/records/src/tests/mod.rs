@@ -13,6 +13,7 @@ mod instance_filters;
 mod lines;
 mod long_keys;
 mod misplaced_blocks;
+mod pieces;
 mod properties;
 mod queues;
 mod repairs;
