@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use hivemind_records::internal::Piece;
 use imbl::OrdMap;
 
+use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, PublicKey};
 use crate::settings::Settings;
 use crate::time::Time;
@@ -17,6 +19,14 @@ const PROGRESS_LIFETIME: Duration = Duration::from_millis(500);
 const MAX_EXTENSION: Duration = Duration::from_secs(120);
 /// A body above this size, in bytes, would delay the small messages of a slow link.
 pub(crate) const LARGE_BODY: usize = 8 << 10;
+
+/// The size of a response for a ship, in bytes. A cut of its link wastes an incomplete one, and its hosts ask at the same time.
+pub(crate) const SHIP_RESPONSE: usize = Piece::DEFAULT_BYTES as usize;
+
+/// The maximum size of a response of `own` to `peer`, which asks again for the rest.
+pub(crate) fn response_limit(usual: usize, own: NodeId, peer: NodeId, state: &ClusterState) -> usize {
+    if state.is_aboard(own) == state.is_aboard(peer) { usual } else { usual.min(SHIP_RESPONSE) }
+}
 
 /// The time between two keepalives of a ship: 25 s by default. Many NATs forget a mapping after 30 s.
 pub(crate) fn ship_keepalive_interval(settings: &Settings) -> Duration {
@@ -69,6 +79,8 @@ pub(crate) struct Links {
     keys: OrdMap<NodeId, PublicKey>,
     /// On a ship: the voter to which this node keeps its connection, while that works. Requests go there first.
     pub(crate) home_voter: Option<NodeId>,
+    /// On a ship: whether the last voter that this node has tried did not answer.
+    pub(crate) is_uplink_down: bool,
 }
 
 impl Links {

@@ -96,7 +96,7 @@ impl Admission {
     /// The node is a member. Ends the current request.
     pub(crate) fn finish_request(&mut self) {
         self.client.attempt = Attempt { number: self.client.attempt.number + 1, ..Attempt::default() };
-        self.client.snapshots = SnapshotReceiver::default();
+        self.client.snapshots.end_request();
         self.client.claims.clear();
     }
 

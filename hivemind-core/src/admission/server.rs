@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::snapshot_transfer::SnapshotSender;
+use super::snapshot_transfer::{SnapshotSender, chunk_size};
 use super::{Admission, EventSource};
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Recipient};
@@ -216,8 +216,9 @@ impl Admission {
         ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
         let node = log.cluster_state().member_by_key(&peer).map(|member| member.node).ok_or(DropReason::NotAMember)?;
-        let next = self.server.snapshots.chunk(position, offset as usize);
-        let chunk = next.or_else(|| snapshot_for(node, log, ctx).map(|snapshot| self.server.snapshots.first_chunk(&snapshot)));
+        let size = chunk_size(&peer, log.cluster_state());
+        let next = self.server.snapshots.chunk(position, offset as usize, size);
+        let chunk = next.or_else(|| snapshot_for(node, log, ctx).map(|snapshot| self.server.snapshots.first_chunk(&snapshot, size)));
         if let Some(chunk) = chunk {
             ctx.transmit_to(Recipient::Key(peer), Channel::Bulk, chunk);
         }

@@ -2,22 +2,32 @@
 //!
 //! A snapshot with 10,000 members is too large for one frame. The receiver requests one chunk after the other. All
 //! chunks belong to the same position of the event log, so the transfer can continue after a pause.
+//!
+//! A ship gets small chunks, and keeps them when its link fails. If the same sender answers a later request, the transfer continues.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use crate::bounded_map::BoundedMap;
+use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Recipient};
 use crate::frame::Channel;
 use crate::ids::{Position, PublicKey};
+use crate::links::SHIP_RESPONSE;
 use crate::message::{AdmissionMessage, ClusterSnapshot};
 use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::codec;
+use crate::wire::feature::V0_1_3;
 
 /// A snapshot of more members is sent in chunks.
 const MAX_MEMBERS_PER_FRAME: usize = 1_000;
+/// The same for a ship.
+const MAX_MEMBERS_PER_SHIP_FRAME: usize = 100;
+/// On a ship, a transfer without a chunk for this time gives way to the next answer.
+const PATIENCE: Duration = Duration::from_secs(10);
 /// The size of a chunk in bytes. Only the last one may be smaller.
 const CHUNK: usize = 256 << 10;
 /// The maximum size of a snapshot, in bytes: about 200,000 members.
@@ -28,6 +38,12 @@ const MAX_RESTARTS: u32 = 8;
 const MAX_OUTGOING: usize = 4;
 /// The number of receivers whose last snapshot is remembered.
 const MAX_RECEIVERS: usize = 256;
+
+/// The size of the chunks for a member.
+pub(super) fn chunk_size(peer: &PublicKey, state: &ClusterState) -> usize {
+    let is_aboard = state.member_by_key(peer).is_some_and(|member| member.is_aboard());
+    if is_aboard && state.has_feature(V0_1_3) { SHIP_RESPONSE } else { CHUNK }
+}
 
 /// Sends snapshots to other nodes.
 #[derive(Debug, Default)]
@@ -53,17 +69,21 @@ impl SnapshotSender {
             return;
         }
         self.sent_at.insert(peer, ctx.now.time);
-        let is_small = snapshot.cluster_state.members().len() <= MAX_MEMBERS_PER_FRAME;
-        let message = if is_small { message(Box::new(snapshot)) } else { self.first_chunk(&snapshot) };
+        let state = &snapshot.cluster_state;
+        let size = chunk_size(&peer, state);
+        // The position does not identify a slice, because each neighborhood has its own.
+        let max_members = if size < CHUNK && state.is_full() { MAX_MEMBERS_PER_SHIP_FRAME } else { MAX_MEMBERS_PER_FRAME };
+        let is_small = state.members().len() <= max_members;
+        let message = if is_small { message(Box::new(snapshot)) } else { self.first_chunk(&snapshot, size) };
         ctx.transmit_to(Recipient::Key(peer), channel, message);
     }
 
     /// Starts to send a snapshot in chunks.
-    pub(super) fn first_chunk(&mut self, snapshot: &ClusterSnapshot) -> NodeMessage {
+    pub(super) fn first_chunk(&mut self, snapshot: &ClusterSnapshot, size: usize) -> NodeMessage {
         let position = snapshot.cluster_state.position();
-        self.chunk(position, 0).unwrap_or_else(|| {
+        self.chunk(position, 0, size).unwrap_or_else(|| {
             self.add(position, codec::encode(snapshot).into());
-            self.chunk(position, 0).expect("a snapshot is not empty")
+            self.chunk(position, 0, size).expect("a snapshot is not empty")
         })
     }
 
@@ -75,9 +95,12 @@ impl SnapshotSender {
     }
 
     /// The chunk of a snapshot at `offset`. `None` if this node does not have it.
-    pub(super) fn chunk(&self, position: Position, offset: usize) -> Option<NodeMessage> {
-        let (_, bytes) = self.encoded.iter().find(|(known, _)| *known == position)?;
-        let end = offset.saturating_add(CHUNK).min(bytes.len());
+    pub(super) fn chunk(&mut self, position: Position, offset: usize, size: usize) -> Option<NodeMessage> {
+        let place = self.encoded.iter().position(|(known, _)| *known == position)?;
+        // A snapshot that is still in use is dropped last.
+        let (_, bytes) = self.encoded.remove(place)?;
+        self.add(position, bytes.clone());
+        let end = offset.saturating_add(size).min(bytes.len());
         let chunk = (offset < end).then(|| bytes.slice(offset..end))?;
         let chunk = AdmissionMessage::SnapshotChunk { position, total: bytes.len() as u32, offset: offset as u32, bytes: chunk };
         Some(NodeMessage::Admission(chunk))
@@ -88,6 +111,10 @@ impl SnapshotSender {
 #[derive(Debug, Default)]
 pub(super) struct SnapshotReceiver {
     incoming: Option<IncomingSnapshot>,
+    /// On a ship: the transfer that had come furthest when it stopped.
+    interrupted: Option<IncomingSnapshot>,
+    /// When the last chunk was requested.
+    requested_at: Time,
     /// A chunk has arrived since the node last repeated its request.
     chunk_received: bool,
     /// The sender of the last snapshot, which was complete but not accepted.
@@ -102,6 +129,8 @@ struct IncomingSnapshot {
     from: PublicKey,
     position: Position,
     total: usize,
+    /// The size of each chunk but the last.
+    chunk: usize,
     bytes: Vec<u8>,
     /// How often the sender started the transfer, each time with a later position.
     starts: u32,
@@ -120,9 +149,37 @@ impl SnapshotReceiver {
         if std::mem::take(&mut self.chunk_received) && self.request_next_chunk(ctx) {
             return true;
         }
-        self.incoming = None;
+        self.interrupt();
         self.skipped_sender = self.rejected_sender.take();
         false
+    }
+
+    /// The node does not wait for a snapshot any more. A ship may only have lost its link.
+    pub(super) fn end_request(&mut self) {
+        self.interrupt();
+        *self = SnapshotReceiver { interrupted: self.interrupted.take(), ..SnapshotReceiver::default() };
+    }
+
+    fn interrupt(&mut self) {
+        let Some(incoming) = self.incoming.take() else { return };
+        // Each further chance costs the sender a chunk, so it cannot keep other senders out for ever.
+        let deserves_chance = incoming.chunk < CHUNK && incoming.bytes.len() > incoming.starts as usize * incoming.chunk;
+        if deserves_chance && self.interrupted.as_ref().is_none_or(|former| former.bytes.len() < incoming.bytes.len()) {
+            self.interrupted = Some(incoming);
+        }
+    }
+
+    /// Returns whether the first chunk from a peer has continued an interrupted transfer instead.
+    fn continue_with(&mut self, peer: PublicKey, ctx: &mut Context<'_>) -> bool {
+        if ctx.now.time.since(self.requested_at) >= PATIENCE {
+            self.interrupt();
+        }
+        let arrived = self.incoming.as_ref().map_or(0, |incoming| incoming.bytes.len());
+        let Some(mut former) = self.interrupted.take_if(|former| former.from == peer && former.bytes.len() > arrived) else { return false };
+        former.starts += 1;
+        self.incoming = Some(former);
+        self.chunk_received = true;
+        self.request_next_chunk(ctx)
     }
 
     /// Adds a chunk, and requests the next one. Returns the snapshot when it is complete.
@@ -142,7 +199,15 @@ impl SnapshotReceiver {
         if total > MAX_SNAPSHOT {
             return Err(DropReason::Invalid("a snapshot above the size limit"));
         }
+        let is_aboard = ctx.settings.location().is_some_and(|location| location.is_behind_nat);
+        let begins_small = is_aboard && offset == 0 && bytes.len() == SHIP_RESPONSE;
+        if begins_small && self.continue_with(peer, ctx) {
+            return Ok(None);
+        }
         let Some(incoming) = self.incoming_from(peer, position, total, offset == 0) else { return Ok(None) };
+        if begins_small {
+            incoming.chunk = SHIP_RESPONSE;
+        }
         if !incoming.append(position, total, offset as usize, bytes) {
             return Ok(None);
         }
@@ -151,15 +216,17 @@ impl SnapshotReceiver {
             self.request_next_chunk(ctx);
             return Ok(None);
         }
+        self.interrupted = None;
         codec::decode::<ClusterSnapshot, MAX_SNAPSHOT>(&self.take_incoming()).map(Some).map_err(DropReason::Wire)
     }
 
     /// Requests the next chunk of the incoming snapshot. Returns false if no transfer is in progress.
-    fn request_next_chunk(&self, ctx: &mut Context<'_>) -> bool {
+    fn request_next_chunk(&mut self, ctx: &mut Context<'_>) -> bool {
         let Some(incoming) = &self.incoming else { return false };
         let (position, offset) = (incoming.position, incoming.bytes.len() as u32);
         let request = NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset });
         ctx.transmit_to(Recipient::Key(incoming.from), Channel::Ordered, request);
+        self.requested_at = ctx.now.time;
         true
     }
 
@@ -168,7 +235,7 @@ impl SnapshotReceiver {
         let is_skipped = [self.rejected_sender, self.skipped_sender].contains(&Some(from));
         if is_first && !is_skipped && self.incoming.as_ref().is_none_or(|incoming| incoming.from == from) {
             let starts = self.incoming.as_ref().map_or(0, |incoming| incoming.starts) + 1;
-            self.incoming = Some(IncomingSnapshot { from, position, total, bytes: Vec::new(), starts });
+            self.incoming = Some(IncomingSnapshot { from, position, total, chunk: CHUNK, bytes: Vec::new(), starts });
             if starts > MAX_RESTARTS {
                 self.take_incoming();
             }
@@ -189,7 +256,7 @@ impl IncomingSnapshot {
     /// prolong the transfer.
     fn append(&mut self, position: Position, total: usize, offset: usize, bytes: &[u8]) -> bool {
         let is_next = self.position == position && self.total == total && self.bytes.len() == offset;
-        let is_valid = is_next && !bytes.is_empty() && bytes.len() == CHUNK.min(total.saturating_sub(offset));
+        let is_valid = is_next && !bytes.is_empty() && bytes.len() == self.chunk.min(total.saturating_sub(offset));
         if is_valid {
             self.bytes.extend_from_slice(bytes);
         }
@@ -212,10 +279,10 @@ mod tests {
         let snapshot: Vec<u8> = (0..3 * CHUNK + 5).map(|at| at as u8).collect();
         let mut sender = SnapshotSender::default();
         sender.add(position, snapshot.clone().into());
-        let mut incoming = IncomingSnapshot { from: FIRST, position, total: snapshot.len(), bytes: Vec::new(), starts: 1 };
+        let mut incoming = IncomingSnapshot { from: FIRST, position, total: snapshot.len(), chunk: CHUNK, bytes: Vec::new(), starts: 1 };
         assert!(!incoming.append(position, snapshot.len(), 7, &[1]), "not the first chunk");
         while let Some(NodeMessage::Admission(AdmissionMessage::SnapshotChunk { position, total, offset, bytes })) =
-            sender.chunk(position, incoming.bytes.len())
+            sender.chunk(position, incoming.bytes.len(), CHUNK)
         {
             assert!(!incoming.append(position, total as usize + 1, offset as usize, &bytes), "another snapshot");
             assert!(!incoming.append(position, total as usize, offset as usize, &bytes[..1]), "a chunk that is too small");
@@ -248,6 +315,23 @@ mod tests {
         let starts = (0..100).take_while(|_| receiver.incoming_from(FIRST, position, 1, true).is_some());
         assert_eq!(starts.count() as u32, MAX_RESTARTS);
         assert!(receiver.incoming_from(SECOND, position, 1, true).is_some());
+    }
+
+    #[test]
+    fn a_ship_continues_an_interrupted_transfer_while_its_sender_delivers() {
+        let mut context = TestContext::new(3);
+        let position = bootstrap().position();
+        let bytes = vec![7; 2 * SHIP_RESPONSE];
+        let incoming = IncomingSnapshot { from: FIRST, position, total: CHUNK, chunk: SHIP_RESPONSE, bytes, starts: 1 };
+        let mut receiver = SnapshotReceiver { incoming: Some(incoming), ..SnapshotReceiver::default() };
+        receiver.end_request();
+        assert!(!receiver.continue_with(SECOND, &mut context.ctx()));
+        assert!(receiver.continue_with(FIRST, &mut context.ctx()));
+        assert!(receiver.incoming.as_mut().unwrap().append(position, CHUNK, 2 * SHIP_RESPONSE, &[7; SHIP_RESPONSE]));
+        receiver.end_request();
+        assert!(receiver.continue_with(FIRST, &mut context.ctx()));
+        receiver.end_request();
+        assert!(!receiver.continue_with(FIRST, &mut context.ctx()), "its last chance has brought nothing");
     }
 
     #[test]

@@ -8,6 +8,7 @@ use super::{ClusterContext, Configs};
 use crate::context::{Context, DropReason};
 use crate::frame::Channel;
 use crate::ids::NodeId;
+use crate::links::response_limit;
 use crate::message::ConfigsMessage;
 use crate::node_message::NodeMessage;
 use crate::wire::host_config::HeldConfig;
@@ -67,7 +68,7 @@ impl Configs {
             ConfigsMessage::Fetch { nodes } => {
                 let is_valid = nodes.len() <= MAX_REQUESTED;
                 if is_valid {
-                    self.handle_fetch(sender, &nodes, ctx);
+                    self.handle_fetch(sender, &nodes, cluster, ctx);
                 }
                 is_valid
             }
@@ -120,11 +121,12 @@ impl Configs {
     }
 
     /// Sends the requested configs. If they do not fit in one message, the sender requests the rest again.
-    fn handle_fetch(&mut self, sender: NodeId, nodes: &[NodeId], ctx: &mut Context<'_>) {
+    fn handle_fetch(&mut self, sender: NodeId, nodes: &[NodeId], cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+        let limit = response_limit(ctx.settings.configs.batch_bytes, ctx.node, sender, cluster.state);
         let (mut configs, mut missing, mut bytes) = (Vec::new(), Vec::new(), 0);
         for &member in nodes {
             match self.store.entry(member) {
-                Some(entry) if bytes < ctx.settings.configs.batch_bytes => {
+                Some(entry) if bytes < limit => {
                     bytes += approximate_size(&entry);
                     configs.push(entry);
                 }

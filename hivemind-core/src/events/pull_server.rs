@@ -7,6 +7,7 @@ use super::{EventLog, sign_checkpoint, size_of};
 use crate::context::{Context, Report};
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId, Position};
+use crate::links::response_limit;
 use crate::message::{EventBatch, EventsMessage};
 use crate::node_message::NodeMessage;
 use crate::settings::EventSettings;
@@ -119,7 +120,8 @@ impl EventLog {
             }
         }
         let mut size = 0;
-        let response = match self.signed_range(after, ctx.settings.events.range_bytes, ctx) {
+        let limit = response_limit(ctx.settings.events.range_bytes, ctx.node, peer, &self.cluster_state);
+        let response = match self.signed_range(after, limit, ctx) {
             TailRange::Events { batch, end: _ } => {
                 size = size_of(&batch);
                 EventsMessage::PullResponse(batch)

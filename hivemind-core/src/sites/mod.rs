@@ -155,6 +155,11 @@ impl Sites {
         self.uplink.home_voter()
     }
 
+    /// Whether this node is on a ship, and has tried a voter in vain since the last answer.
+    pub(crate) fn is_uplink_down(&self) -> bool {
+        self.uplink.failed_voters() > 0
+    }
+
     /// Whether this node is on a ship, and has tried each voter in vain.
     pub(crate) fn is_offline(&self, state: &ClusterState) -> bool {
         self.uplink.failed_voters() >= state.voters().count().max(1)

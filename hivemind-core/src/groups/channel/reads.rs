@@ -173,9 +173,11 @@ impl Reads {
             if let Step::Silent(voter) = step {
                 voters.choice.on_silence(voter, now);
             }
+            voters.excuse_outage(ctx);
             match step {
                 Step::Wait => {}
                 Step::Inquire(voter) => outgoing.entry(voter).or_default().inquiries.push(number),
+                Step::Send | Step::Silent(_) if voters.await_uplink(ctx) => delivery.postpone(now),
                 Step::Send | Step::Silent(_) => {
                     let voter = match delivery.voter {
                         Some(failed) => voters.after(failed, ctx.node),

@@ -6,6 +6,7 @@ use imbl::OrdMap;
 
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
+use crate::regions::GLOBAL;
 use crate::time::Time;
 use crate::wire::event::VotingStatus;
 
@@ -67,6 +68,19 @@ impl Voters<'_> {
     pub(super) fn after(&self, failed: NodeId, own: NodeId) -> Option<NodeId> {
         let candidates = || self.others(own).chain(self.can_decide.then_some(own));
         candidates().filter(|voter| *voter > failed).min().or_else(|| candidates().min())
+    }
+
+    /// Whether requests wait until the ship has a home voter again. Otherwise, a link that returns would first carry a handshake with
+    /// each voter, and all repetitions. The voters of other regions may answer without those of the cluster.
+    pub(super) fn await_uplink(&self, ctx: &Context<'_>) -> bool {
+        self.group == GLOBAL && ctx.timers.links.is_uplink_down
+    }
+
+    /// A voter was not at fault if the link was down.
+    pub(super) fn excuse_outage(&mut self, ctx: &Context<'_>) {
+        if self.await_uplink(ctx) {
+            self.choice.silent = None;
+        }
     }
 
     fn avoided(&self, now: Time) -> Option<NodeId> {

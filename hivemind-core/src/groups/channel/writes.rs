@@ -238,6 +238,7 @@ impl Writes {
         if let Step::Silent(voter) = step {
             voters.choice.on_silence(voter, ctx.now.time);
         }
+        voters.excuse_outage(ctx);
         match step {
             Step::Wait => {}
             Step::Send => self.send(number, voters.for_batch(last_voter, ctx), voters, ctx),
@@ -298,7 +299,7 @@ impl Writes {
         let open = self.open.get_mut(&number).expect("the batch is open");
         open.may_be_appended |= open.delivery.is_sent;
         // The voters would drop it while this node is not a member, or has another id.
-        if id.node != ctx.node || id.node.is_none() {
+        if id.node != ctx.node || id.node.is_none() || voters.await_uplink(ctx) {
             return open.delivery.postpone(ctx.now.time);
         }
         let Some(voter) = voter else { return open.delivery.postpone(ctx.now.time) };

@@ -42,6 +42,7 @@ impl Machine {
         let Some(log) = &self.event_log else { return };
         self.membership.set_hidden(self.sites.hidden());
         self.timers.links.home_voter = self.sites.home_voter();
+        self.timers.links.is_uplink_down = self.sites.is_uplink_down();
         let is_offline = self.sites.is_offline(log.cluster_state());
         if std::mem::replace(&mut self.condition_monitor.is_offline, is_offline) != is_offline {
             self.update_condition();
