@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::host::{Host, send, try_send};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 
@@ -55,6 +55,30 @@ fn a_deleted_or_protected_value_leaves_the_disk_of_a_host_also_if_that_was_away(
     voter.hivemind(&["kv", "delete", "c"]).success();
     let _daemon = host.start_daemon();
     wait_for_disk(&host, "turquoise", "secret-c");
+}
+
+#[test]
+fn large_values_and_queued_events_cross_the_link_of_a_ship_whole() {
+    let (voter, voter_daemon) = Host::first_voter();
+    let large = |word: &str| (0..30_000).map(|number| format!("{word}{number}")).collect::<String>();
+    send(&voter, "PUT", "/api/v1/kv/listed", &large("listed"));
+    let host = Host::new();
+    host.join(&[&voter.create_token(&[]), "--site", "aurora", "--behind-nat"], "ship1").success();
+    let _daemon = host.start_daemon();
+    until(|| host.log(), || (host.hivemind(&["kv", "show", "listed"]).status == 0).then_some(()));
+    wait_for_disk(&host, "listed2999", "hunter2");
+    send(&voter, "PUT", "/api/v1/kv/changed", &large("changed"));
+    wait_for_disk(&host, "changed2999", "hunter2");
+
+    let picture = large("picture");
+    host.hivemind_with_input(&["stream", "append", "--queue", "events", "ship1.camera"], &picture).success();
+    let read = || try_send(&voter.path("data/hivemind.sock"), "GET", "/api/v1/streams/events/records?from=0", "");
+    until(|| host.log(), || read()?.1.contains(&picture).then_some(()));
+
+    voter_daemon.kill();
+    for key in ["listed", "changed"] {
+        until(|| host.log(), || (host.hivemind(&["kv", "show", key]).stdout.trim() == large(key)).then_some(()));
+    }
 }
 
 #[test]
