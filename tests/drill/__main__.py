@@ -53,10 +53,12 @@ def drill(plan: list[Round], selection: str, logs: Path) -> int:
         trial.run(plan)
         trial.close_bank()
         trial.close_warehouse()
+        company.crew.close()
         trial.wait_for_problems_to_end()
     print(summary(trial.record.requests))
     print(branch.summary(trial.record.ledger.tasks))
     print(trial.record.stock.summary())
+    print(trial.record.logbook.summary())
     found = violations(trial.record)
     if not found:
         print("passed: the events have cost no more than they state")

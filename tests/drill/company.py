@@ -16,6 +16,7 @@ from .layout import Host, Instance, Layout, Service, Site, Source
 from .machine import Machine
 from .office import Office
 from .record import Problem
+from .ship.crew import Crew
 from .stock.host import StockHost
 from .stock.warehouse import DELIVERIES, Warehouse
 from .works import through_nginx
@@ -32,6 +33,8 @@ class Company(Cluster):
     bank: HeadOffice
     #: A trial opens it, if the layout has hosts for it.
     warehouse: Warehouse
+    #: A trial hires it, if the layout has a ship.
+    crew: Crew
 
     def __init__(self, layout: Layout) -> None:
         super().__init__()
@@ -41,6 +44,7 @@ class Company(Cluster):
         self.layout = layout
         self.signing_key = self.folder / "signing-key"
         self.routers: dict[Site, Router] = {}
+        self.uplinks: dict[Site, Uplink] = {}
         self.machines: dict[Host, Machine] = {}
         self.stock_hosts: list[StockHost] = []
         self.offices: list[Office] = []
@@ -65,11 +69,10 @@ class Company(Cluster):
         until(self.is_whole, 60)
 
     def _build_networks(self) -> None:
-        uplinks = []
         for number, site in enumerate(self.layout.sites.values(), start=1):
             self.routers[site] = Router("192.168.1" if site.is_ship else f"10.{number}.0")
-            uplinks.append(Uplink(self.routers[site], f"10.{number}.0.1", AT_SEA if site.is_ship else Shape()))
-        Internet(uplinks).start()
+            self.uplinks[site] = Uplink(self.routers[site], f"10.{number}.0.1", AT_SEA if site.is_ship else Shape())
+        Internet(list(self.uplinks.values())).start()
         # That internet is a thread. Between the data centres, each stall of this process would be a cut that no event has stated.
         ashore = [router for site, router in self.routers.items() if not site.is_ship]
         for first, second in itertools.combinations(ashore, 2):

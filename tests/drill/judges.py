@@ -9,6 +9,7 @@ from http import HTTPStatus
 from .bank import judges as bank
 from .layout import Service
 from .record import Loss, Note, Problem, Record, Request
+from .ship import judges as ship
 from .span import Span
 from .stock import judges as stock
 
@@ -78,6 +79,12 @@ JUDGES: list[Callable[[Record], Iterator[Note]]] = [
     stock.each_backup_restores_the_stock,
     stock.workers_stop_in_order,
     stock.leaders_stop_in_order,
+    ship.queued_events_arrive_once_and_in_order,
+    ship.the_ship_only_appends,
+    ship.dns_aboard_follows_announcements,
+    ship.each_host_gets_its_file_once,
+    ship.each_contact_makes_progress,
+    ship.the_ship_pays_only_for_what_it_uses,
 ]
 
 

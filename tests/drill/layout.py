@@ -76,6 +76,7 @@ class Layout:
         self.hosts = {host.name: host for host in hosts}
         self.services = {service.name: service for service in services}
         self.sites = {host.site.name: host.site for host in hosts}
+        self.ship = next((site for site in self.sites.values() if site.is_ship), None)
         self.voters = [host for host in hosts if host.is_voter]
         self.proxies = [host for host in hosts if host.is_proxy]
         self.instances = [

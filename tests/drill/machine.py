@@ -9,6 +9,7 @@ from harness.nginx import Nginx
 
 from .application import Application
 from .layout import Host, Instance, Layout, Source
+from .ship.crew import grants_of
 
 CONSUL_PORT = 8500
 CHECK_INTERVAL = "1s"
@@ -52,6 +53,7 @@ class Machine(Node):
             self.admission_options += ["--site", host.site.name]
         if host.site.is_ship:
             self.own_options.append("--behind-nat")
+            self.grants = grants_of(host.site)
         if host.is_voter:
             self.roles.append("observer")
         if host.is_dns_server:

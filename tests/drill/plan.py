@@ -20,7 +20,7 @@ SHARE_OF_PAIRS = 0.7
 FIXED = [
     "rolling-restart:all:30",
     "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25+backup:voter3:5",
-    "service-daemons-killed:web:12+application-crashes:blogs@spot1:16+link-cut:aurora:12+stock-upgraded:all:10",
+    "voyage:all:12+service-daemons-killed:web:12+application-crashes:blogs@spot1:16+stock-upgraded:all:10",
     "udp-dropped:all:18",
     "block-damaged:follower,misplaced,records:15+stock-killed:stock1:3",
 ]

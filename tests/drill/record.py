@@ -5,6 +5,7 @@ from enum import Enum, auto
 
 from .bank.ledger import Ledger
 from .layout import Host, Instance, Layout, Service, Site
+from .ship.logbook import Logbook
 from .span import Span
 from .stock.books import Books
 
@@ -107,6 +108,7 @@ class Record:
     lost_voters: list[LostVoter] = field(default_factory=list)
     ledger: Ledger = field(default_factory=Ledger)
     stock: Books = field(default_factory=Books)
+    logbook: Logbook = field(default_factory=Logbook)
     reloads: list[Reloads] = field(default_factory=list)
     problem_lists: list[ProblemList] = field(default_factory=list)
     #: One for each site, after the last round.

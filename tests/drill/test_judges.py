@@ -10,6 +10,8 @@ from .bank.ledger import ACCOUNTS, ACK_TIMEOUT, KEYS, ORDERS, RECEIPTS, Copy, De
 from .costs import CACHED, NOTICED, Costs
 from .layout import BERGEN, COMPANY, OSLO, Instance
 from .record import Note, Outcome, Problem, ProblemList, Record, Reloads, Request
+from .ship import judges as ship
+from .ship.logbook import Measurement, Shipment, Sighting, Usage
 from .span import Span
 from .stock import judges as stock
 from .stock.books import Failure, Inventory, Movement, Restart
@@ -54,6 +56,11 @@ class Story:
         self.books.attempts = {"lamp": [1]}
         self.books.terms = {7: Span(0, 20), 9: Span(20.1)}
         self.end_with_stock(STOCK)
+        self.logbook = self.record.logbook
+        self.logbook.measurements = [Measurement(10, "ship1", digest, is_acknowledged=digest != "?") for digest in "a?b"]
+        self.logbook.arrivals = ["a", "b"]
+        self.logbook.trespasses = {"DELETE": 403}
+        self.logbook.shipments = [Shipment(10, "f", ["ship1"], starts=["f"], outputs=["f"])]
 
     def end_with_stock(self, counts: dict[str, int]) -> None:
         self.books.final_inventories = [Inventory(host.name, 200, dict(counts)) for host in COMPANY.stock_hosts]
@@ -101,6 +108,14 @@ FAULTS: dict[object, Callable[[Story], None]] = {
     stock.each_backup_restores_the_stock: lambda story: story.books.backups.append(Inventory("restored", 0, {}, "status 1")),
     stock.workers_stop_in_order: lambda story: story.books.attempts["lamp"].append(2),
     stock.leaders_stop_in_order: lambda story: story.books.terms.update({9: Span(30)}),
+    ship.queued_events_arrive_once_and_in_order: lambda story: story.logbook.arrivals.clear(),
+    ship.the_ship_only_appends: lambda story: story.logbook.trespasses.update(PUT=200),
+    ship.dns_aboard_follows_announcements: lambda story: story.logbook.sightings.append(
+        Sighting(9, "ship1", is_alive=True, is_served=False)
+    ),
+    ship.each_host_gets_its_file_once: lambda story: story.logbook.shipments[0].starts.append("f"),
+    ship.each_contact_makes_progress: lambda story: story.logbook.contacts.append(Usage(100, "the cargo", taken=5, allowed=4)),
+    ship.the_ship_pays_only_for_what_it_uses: lambda story: story.logbook.traffic.append(Usage(100, "the cargo", taken=5, allowed=4)),
 }
 
 
@@ -109,6 +124,13 @@ def test_each_judge_finds_a_fault_that_no_other_one_finds(judge: Callable[[Recor
     story = Story()
     FAULTS[judge](story)
     assert story.violated() == [judge]
+
+
+@pytest.mark.parametrize("arrivals", ["ab", "a?b", "ab?", "a", "ba", "abb", "a??b", "abx"])
+def test_only_an_event_without_an_answer_may_be_missing_or_late(arrivals: str) -> None:
+    story = Story()
+    story.logbook.arrivals = list(arrivals)
+    assert bool(story.violated()) == (arrivals not in ("ab", "a?b", "ab?"))
 
 
 def test_a_crash_costs_only_the_requests_to_it_until_it_is_noticed() -> None:

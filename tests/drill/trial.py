@@ -16,6 +16,7 @@ from .events.event import Event
 from .layout import Site
 from .plan import Round
 from .record import Note, ProblemList, Record, Reloads
+from .ship.crew import Crew
 from .span import Span
 from .stock.warehouse import Warehouse
 from .users import Users
@@ -42,6 +43,8 @@ class Trial:
 
     def run(self, plan: list[Round]) -> None:
         with self._users:
+            if ship := self._company.layout.ship:
+                self._hire_crew(ship)
             for office in self._company.offices:
                 self._users.repeat(office, partial(self._watch_problems, office.site), BETWEEN_PROBLEM_LISTS)
             if self._company.layout.has_bank:
@@ -92,6 +95,12 @@ class Trial:
         self._users.repeat(company.offices[0], company.warehouse.work, BETWEEN_TASKS)
         self._users.repeat(company.offices[0], company.warehouse.deliver, BETWEEN_DELIVERIES)
 
+    def _hire_crew(self, ship: Site) -> None:
+        company = self._company
+        hosts = [company.machines[host] for host in company.layout.hosts_for(ship)]
+        company.crew = Crew(company, ship, hosts, self.record.logbook, self._now)
+        self._users.repeat(company.offices[0], company.crew.work, BETWEEN_TASKS)
+
     def _play(self, events: Round) -> None:
         costs = Costs(self.record, self._now)
         reloads_before = self._company.reloads()
@@ -116,6 +125,9 @@ class Trial:
         self._note(f"{event} ends")
 
     def _watch_problems(self, site: Site) -> None:
+        # A host aboard would ask the shore.
+        if site.is_ship and self._company.crew.is_resting:
+            return
         with contextlib.suppress(OSError, http.client.HTTPException):
             self.record.problem_lists.append(self._list_problems(site))
 

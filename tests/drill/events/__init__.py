@@ -6,6 +6,7 @@ from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart
 from .event import Event
 from .network import LinkCut, UdpDropped
 from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
+from .ship import LinkFlaps, ShipIdles, Voyage
 from .stock import StockKilled, StockReplaced, StockRestarted, StockUpgraded
 from .voters import BlockDamaged, ClockJumps, DiskFills, LogEndLost
 
@@ -36,4 +37,7 @@ EVENTS: list[type[Event]] = [
     StockReplaced,
     StockRestarted,
     StockUpgraded,
+    Voyage,
+    LinkFlaps,
+    ShipIdles,
 ]

@@ -113,6 +113,8 @@ class HostReplaced(HostEvent):
         with dead(machine):
             self.last()
             company.administer("member", "delete", machine.name, "--yes")
+            if self.host.site.is_ship:
+                company.crew.give_up_queue(machine.name)
             machine.erase()
         company.install(machine)
 
