@@ -5,10 +5,11 @@ use serde::{Deserialize, Serialize};
 use super::members::MemberRef;
 
 /// A right on the records of a stream, or of all: `write global/orders`, `read */*`.
-pub(super) const GRANT_PATTERN: &str =
-    concat!(r"^(register (\*|[a-z0-9_-]{1,64})",
- r"|append (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64}(/[!-)+,\x2d0-=?-~]{1,64}(\.[!-)+,\x2d0-=?-~]{1,64}){0,7})?)",
- r"|(read|write|admin) (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64}(/[!-)+-.0-=?-~]{1,64}){0,8}))$");
+pub(super) const GRANT_PATTERN: &str = concat!(
+    r"^(register (\*|[a-z0-9_-]{1,64})",
+    r"|append (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64}(/[!-)+,\x2d0-=?-~]{1,64}(\.[!-)+,\x2d0-=?-~]{1,64}){0,7})?)",
+    r"|(read|write|admin) (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64}(/[!-)+-.0-=?-~]{1,64}){0,8}))$"
+);
 
 /// An action on a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -24,7 +24,12 @@ pub(super) async fn report_credentials(node: &NodeHandle) {
         node.queues.credentials.send_modify(|credentials| credentials.extend(found));
     }
     // Most hosts have nothing to report, and need not wake for each view.
-    node.queues.credentials.subscribe().wait_for(|credentials| !credentials.is_empty()).await.expect("the node has the sender of the channel");
+    node.queues
+        .credentials
+        .subscribe()
+        .wait_for(|credentials| !credentials.is_empty())
+        .await
+        .expect("the node has the sender of the channel");
     let generation_of = |view: &View| view.cluster_state.epoch().generation;
     while let Some(generation) = node.wait_for_view(|view| view.cluster_state.has_feature(V0_1_3)).await.map(|view| generation_of(&view)) {
         tokio::select! {
