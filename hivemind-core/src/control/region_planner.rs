@@ -42,9 +42,10 @@ impl RegionPlanner<'_> {
         for node in self.cluster_state.regions().values().flat_map(|region| &region.voters) {
             *load.entry(*node).or_default() += 1;
         }
+        let hosts = self.cluster_state.hosts_of_regions();
         let mut changes = Vec::new();
         for (&group, region) in self.cluster_state.regions() {
-            if let Some(voters) = self.next_voters(region, &load) {
+            if let Some(voters) = self.next_voters(region, &hosts[&region.name], &load) {
                 // Another region that is placed now prefers other members.
                 voters.difference(&region.voters).for_each(|node| *load.entry(*node).or_default() += 1);
                 changes.push((group, voters));
@@ -118,7 +119,7 @@ impl RegionPlanner<'_> {
         self.overdue.contains(&voter) && (site.is_none() || !region.voters.iter().any(has_just_returned))
     }
 
-    fn next_voters(&self, region: &RegionInfo, load: &BTreeMap<NodeId, usize>) -> Option<BTreeSet<NodeId>> {
+    fn next_voters(&self, region: &RegionInfo, hosts: &BTreeSet<NodeId>, load: &BTreeMap<NodeId, usize>) -> Option<BTreeSet<NodeId>> {
         let state = self.cluster_state;
         let is_new = region.reported.is_empty();
         // A recovered region first starts with its only copy, so that it can be used at once.
@@ -129,7 +130,7 @@ impl RegionPlanner<'_> {
             return (voters != region.voters).then_some(voters);
         }
         let region = &RegionInfo { size: state.wanted_size(region), ..region.clone() };
-        let hosts: BTreeSet<NodeId> = state.hosts_of_region(region).filter(|node| !self.ending.contains(node)).collect();
+        let hosts = hosts - &self.ending;
         let is_ready = |node: &NodeId| self.is_up(*node) && state.fits_region(*node, region);
         let mut candidates: Vec<NodeId> = hosts.difference(&region.voters).copied().filter(is_ready).collect();
         // A former voter still has most of the data.

@@ -31,6 +31,9 @@ use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};
 
+/// The number of regions whose voters a node confirms at once. After a restore, one voter can lead all regions.
+const MAX_CONFIRMATIONS: usize = 16;
+
 /// What the node knows about its replicas besides their logs.
 #[derive(Debug, Default)]
 pub(super) struct RegionReplicas {
@@ -282,17 +285,22 @@ impl RegionCopies {
 
     /// What the leader of a region must tell the control plane: that the group has the wanted voters and needs no
     /// others, or that the group exists, although the cluster state lacks it.
-    pub(crate) fn due_report(&self, host: &HostView<'_>) -> Option<ControlOperation> {
-        let state = host.own.cluster_state?;
+    pub(crate) fn due_reports(&self, host: &HostView<'_>) -> Vec<ControlOperation> {
+        let Some(state) = host.own.cluster_state else { return Vec::new() };
         let is_due = |group: &GroupId, voters: &BTreeSet<NodeId>| {
             state.regions().get(group).is_some_and(|region| !region.is_settled() && region.voters == *voters)
         };
-        let settled = host.groups.overview().settled_regions().find(|(group, voters)| is_due(group, voters));
-        let confirmation = settled.map(|(group, voters)| ControlOperation::ConfirmRegionVoters { node: host.node, group, voters });
-        confirmation
-            .or_else(|| host.groups.overview().led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host)))
+        let settled = host.groups.overview().settled_regions().filter(|(group, voters)| is_due(group, voters)).take(MAX_CONFIRMATIONS);
+        let confirmations: Vec<_> =
+            settled.map(|(group, voters)| ControlOperation::ConfirmRegionVoters { node: host.node, group, voters }).collect();
+        if !confirmations.is_empty() {
+            return confirmations;
+        }
+        let adoption = host.groups.overview().led_regions().find_map(|(group, voters)| self.adoption(state, group, voters, host));
+        let report = adoption
             .or_else(|| host.groups.programs().into_iter().find_map(|name| fixed_groups::adoption(name, state, host)))
-            .or_else(|| self.offer_of_fixed_copy(state, host))
+            .or_else(|| self.offer_of_fixed_copy(state, host));
+        Vec::from_iter(report)
     }
 
     /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.

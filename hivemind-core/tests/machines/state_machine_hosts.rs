@@ -11,7 +11,7 @@ use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::{self, FeatureName};
-use hivemind_core::wire::region::{MAX_REGIONS, RegionName};
+use hivemind_core::wire::region::RegionName;
 
 use crate::content::{Content, KeySet};
 use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
@@ -152,12 +152,15 @@ fn a_state_machine_that_is_added_later_is_a_problem_until_it_is_created() {
     assert!(has_problem(&net, "r1", "hivemind region create eu --state-machine"));
 
     // It does not count among the regions of records.
-    for number in 0..MAX_REGIONS as u64 {
+    for number in 0..256 {
         net.propose("v1", number, ControlOperation::CreateRegion { name: RegionName::new(&format!("r{number}")).unwrap(), voters: 1 });
+        net.run(seconds(1) / 50);
     }
+    net.propose("v1", 256, ControlOperation::CreateRegion { name: RegionName::new("one-more").unwrap(), voters: 1 });
     commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 1 });
     assert!(put(&mut net, "r1", "a"));
     assert_eq!(keys(&mut net, "r1"), ["a"]);
+    assert_eq!(net.machine("r1").view().unwrap().cluster_state.record_regions().count(), 256, "the last one is refused");
     assert_eq!(net.machine("r1").status().problems, []);
 }
 

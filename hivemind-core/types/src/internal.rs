@@ -11,3 +11,8 @@ pub use crate::wire::rollout::drained_label;
 pub fn printable<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     crate::wire::codec::printable(from)
 }
+
+/// Whether one host can have these roles. Its regions and its other roles each have the limit [`MAX_ROLES`](crate::wire::member_info::MAX_ROLES).
+pub fn fit_one_host<'a>(roles: impl Iterator<Item = &'a crate::ids::SectionKind>) -> bool {
+    crate::wire::member_info::fit_one_host(roles)
+}

@@ -269,7 +269,7 @@ impl AdmissionState {
     /// Replaces what an enrolled host may do. If it is a member, the new permissions must include all that it does now.
     pub(super) fn set_permissions(&mut self, key: PublicKey, permissions: &NodePermissions, cluster_state: &ClusterState) -> Decision {
         if !permissions.is_within_limits() {
-            return invalid(format!("a host has at most {MAX_ROLES} roles, with {MAX_ROLES} section kinds each"));
+            return invalid(format!("a host has at most {MAX_ROLES} regions and {MAX_ROLES} roles, with {MAX_ROLES} section kinds each"));
         }
         let enrolled = self.enrolled_keys.get(&key).ok_or(ControlRefusal::NotEnrolled)?;
         if enrolled.token.is_none() {

@@ -75,8 +75,8 @@ pub(in crate::control) fn validate_join(join: &SignedJoin, keys: &dyn Keys) -> R
 /// # Errors
 /// [`ControlRefusal::Invalid`]. The node is at fault.
 pub(super) fn validate_roles(roles: &[RoleSpec]) -> Result<(), ControlRefusal> {
-    if roles.len() > MAX_ROLES {
-        return invalid(format!("the node has {} roles, more than {MAX_ROLES}", roles.len()));
+    if !hivemind_types::internal::fit_one_host(roles.iter().map(|role| &role.name)) {
+        return invalid(format!("a host has at most {MAX_ROLES} regions and {MAX_ROLES} roles; move some to another host"));
     }
     match roles.iter().find(|role| longest_list(role) > MAX_ROLES) {
         Some(role) => invalid(format!("the role {} has a list with more than {MAX_ROLES} entries", role.name.as_str())),

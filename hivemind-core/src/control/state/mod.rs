@@ -116,6 +116,7 @@ impl ReplicatedState {
     /// Checks a command and determines its event.
     #[deny(clippy::wildcard_enum_match_arm, reason = "the compiler does not check an open enum of another crate")]
     fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> DetailedDecision {
+        regions::check_released_role_limit(&self.cluster_state, command)?;
         let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
         let now = *log_time;
         let is_ephemeral = |node: &NodeId| cluster_state.member(*node).is_some_and(|member| admission.ephemeral.has_host(&member.key));

@@ -9,10 +9,11 @@ use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
 use crate::cluster_state::ClusterState;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::{GroupId, NodeId};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::{FeatureName, SITES, V0_1_3};
-use crate::wire::member_info::MemberInfo;
-use crate::wire::region::{MAX_LEAVING, MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo, RegionName, is_valid_size};
+use crate::wire::member_info::{MAX_ROLES, MemberInfo};
+use crate::wire::region::{MAX_LEAVING, RegionInfo, RegionName, is_valid_size};
 use crate::wire::site::SiteName;
 
 /// What a region replicates.
@@ -45,10 +46,27 @@ pub(super) fn create_with(cluster_state: &ClusterState, name: &RegionName, voter
     change(cluster_state, group, new_region(cluster_state, group, name.clone(), voters)?)
 }
 
+/// Version 0.1.2 counts the regions of a host among its roles. Until the feature is on, all voters must refuse what it refuses.
+pub(super) fn check_released_role_limit(cluster_state: &ClusterState, operation: &ControlOperation) -> Result<(), ControlRefusal> {
+    let roles = match operation {
+        ControlOperation::Join(join) => join.request.roles.len(),
+        ControlOperation::Enroll(signed) => signed.enrollment.roles.len(),
+        ControlOperation::UpdateMember { roles, .. } => roles.len(),
+        ControlOperation::CreateToken { permissions, .. }
+        | ControlOperation::CreateEphemeralToken { permissions, .. }
+        | ControlOperation::SetPermissions { permissions, .. } => permissions.roles.len(),
+        _ => 0,
+    };
+    if roles > MAX_ROLES && !cluster_state.has_feature(V0_1_3) {
+        return invalid(format!("a host has at most {MAX_ROLES} roles and regions together, until the feature {V0_1_3} is enabled"));
+    }
+    Ok(())
+}
+
 /// A region without voters.
 pub(super) fn new_region(cluster_state: &ClusterState, group: GroupId, name: RegionName, size: u8) -> Result<RegionInfo, ControlRefusal> {
     if !cluster_state.has_room_for(group) {
-        let limit = if group.is_state_machine() { MAX_STATE_MACHINES } else { MAX_REGIONS };
+        let limit = cluster_state.limit_for(group);
         return invalid(format!("there are already {limit} {}s; delete one first", group.kind()));
     }
     let (voters, leaving, reported) = Default::default();

@@ -15,7 +15,8 @@ pub(super) fn region_problems(state: &ClusterState, lost: &[(RegionName, Vec<Nod
     let working: Vec<&RegionInfo> = state.regions().values().filter(|region| lost.iter().all(|(name, _)| *name != region.name)).collect();
     problems.extend(working.iter().filter_map(|region| too_few_voters(state, region)));
     problems.extend(working.iter().flat_map(|region| voters_that_are_down(state, region)));
-    problems.extend(state.regions().values().flat_map(|region| hosts_out_of_reach(state, region)));
+    let hosts = state.hosts_of_regions();
+    problems.extend(state.regions().values().flat_map(|region| hosts_out_of_reach(state, region, &hosts[&region.name])));
     problems
 }
 
@@ -85,7 +86,7 @@ fn voters_that_are_down(state: &ClusterState, region: &RegionInfo) -> Vec<String
 }
 
 /// The hosts that take part in a region, but have no connections in both directions with its voters.
-fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo) -> Vec<String> {
+fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo, hosts: &BTreeSet<NodeId>) -> Vec<String> {
     let name = &region.name;
     let title = title_of(state, name);
     let others = |host: NodeId| region.voters.iter().copied().filter(move |voter| *voter != host);
@@ -103,7 +104,7 @@ fn hosts_out_of_reach(state: &ClusterState, region: &RegionInfo) -> Vec<String> 
             places_of(state, others(host)),
         )
     };
-    state.hosts_of_region(region).filter(is_out_of_reach).take(MAX_OUT_OF_REACH).map(describe).collect()
+    hosts.iter().copied().filter(is_out_of_reach).take(MAX_OUT_OF_REACH).map(describe).collect()
 }
 
 fn title_of(state: &ClusterState, name: &RegionName) -> String {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use imbl::OrdSet;
 use thiserror::Error;
 
-use super::{ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, Scope};
+use super::{ClusterState, MAX_LISTED_MEMBERS, MemberList, Neighborhood, Scope};
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
@@ -350,7 +350,7 @@ impl ClusterState {
     /// Adds a member to those of its lists that are not full.
     pub(super) fn add_to_lists(&mut self, member: &MemberInfo) {
         for list in MemberList::of(member) {
-            let has_list = self.listed.contains_key(&list) || self.listed.len() < MAX_MEMBER_LISTS;
+            let has_list = self.listed.contains_key(&list) || self.has_room_for_list(&list);
             if has_list && self.listed.get(&list).is_none_or(|listed| listed.len() < MAX_LISTED_MEMBERS) {
                 self.listed.entry(list).or_default().insert(member.node);
             }

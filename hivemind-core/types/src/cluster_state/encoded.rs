@@ -35,7 +35,7 @@ use crate::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SI
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
-use crate::wire::region::{MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo};
+use crate::wire::region::{MAX_CLUSTER_REGIONS, MAX_STATE_MACHINES, RegionInfo};
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct EncodedClusterState {
@@ -241,7 +241,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         let is_valid = |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= encoded.last_region;
         let are_valid = encoded.regions.iter().all(is_valid);
         let state_machines = encoded.regions.iter().filter(|(group, _)| group.is_state_machine()).count();
-        let are_too_many = state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_REGIONS;
+        let are_too_many = state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_CLUSTER_REGIONS;
         let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
         if are_too_many || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
             return Err(InvalidStateError::Regions);

@@ -1,6 +1,6 @@
 //! Where the voters and the leaders of regions may be.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -61,6 +61,24 @@ impl ClusterState {
             false => member.performs(role.as_str()),
         });
         hosts.map(|member| member.node)
+    }
+
+    /// The [hosts](Self::hosts_of_region) of each region, with one pass over the members for all regions of records.
+    #[doc(hidden)]
+    pub fn hosts_of_regions(&self) -> BTreeMap<&RegionName, BTreeSet<NodeId>> {
+        let mut hosts: BTreeMap<&RegionName, BTreeSet<NodeId>> = self.record_regions().map(|(_, region)| (&region.name, BTreeSet::new())).collect();
+        if !hosts.is_empty() {
+            let names: BTreeMap<_, _> = hosts.keys().map(|name| (name.role(), *name)).collect();
+            for member in self.members.values() {
+                for name in member.roles.iter().filter_map(|role| names.get(&role.name).copied()) {
+                    hosts.entry(name).or_default().insert(member.node);
+                }
+            }
+        }
+        for (_, region) in self.regions.iter().filter(|(group, _)| !group.has_records()) {
+            hosts.insert(&region.name, self.hosts_of_region(region).collect());
+        }
+        hosts
     }
 
     /// Whether two members can vote in the same region. If one is on a ship, each must be able to connect to the other.

@@ -14,7 +14,7 @@ use super::ClusterState;
 use crate::ids::{GroupId, NodeId};
 use crate::wire::feature::V0_1_3;
 use crate::wire::imbl_serde;
-use crate::wire::region::{MAX_REGION_VOTERS, MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo, RegionName};
+use crate::wire::region::{MAX_CLUSTER_REGIONS, MAX_REGION_VOTERS, MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo, RegionName};
 
 /// The smallest number of voters that survives a failure.
 const TOLERANT_SIZE: usize = 3;
@@ -111,7 +111,20 @@ impl ClusterState {
     #[doc(hidden)]
     pub fn has_room_for(&self, group: GroupId) -> bool {
         let of_records = self.record_regions().count();
-        if group.is_state_machine() { self.regions.len() - of_records < MAX_STATE_MACHINES } else { of_records < MAX_REGIONS }
+        let existing = if group.is_state_machine() { self.regions.len() - of_records } else { of_records };
+        existing < self.limit_for(group)
+    }
+
+    /// The number of regions with the content of this group that operators can create.
+    #[doc(hidden)]
+    pub fn limit_for(&self, group: GroupId) -> usize {
+        if group.is_state_machine() {
+            MAX_STATE_MACHINES
+        } else if self.has_feature(V0_1_3) {
+            MAX_CLUSTER_REGIONS
+        } else {
+            MAX_REGIONS
+        }
     }
 
     /// Gives a new cluster a state machine of its first member, if it has the feature for that.

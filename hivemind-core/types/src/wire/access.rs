@@ -12,7 +12,7 @@ use super::codec;
 use super::grants::Grants;
 pub use super::grants::Right;
 pub use super::label::{Label, LabelError};
-use super::member_info::{MAX_ROLES, RoleSpec};
+use super::member_info::{MAX_ROLES, RoleSpec, fit_one_host};
 use crate::ids::{ClusterId, Digest256, Index, NodeId, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature, hash};
 use crate::time::Timestamp;
@@ -79,7 +79,7 @@ impl NodePermissions {
     /// Whether no list exceeds its limit.
     pub fn is_within_limits(&self) -> bool {
         let lists = self.roles.iter().flat_map(|role| [&role.publishes, &role.subscribes]).flatten();
-        self.roles.len() <= MAX_ROLES && lists.into_iter().all(|list| list.len() <= MAX_ROLES)
+        fit_one_host(self.roles.iter().map(|role| &role.name)) && lists.into_iter().all(|list| list.len() <= MAX_ROLES)
     }
 }
 

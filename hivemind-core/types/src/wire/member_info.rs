@@ -16,6 +16,8 @@ use crate::keys::Signature;
 /// The maximum number of addresses of a member.
 pub const MAX_ADDRESSES: usize = 16;
 /// The maximum number of roles of a node, and of section kinds in each list of a role.
+///
+/// With the feature `v0-1-3`, regions do not count as roles: a node can also take part in this many regions.
 pub const MAX_ROLES: usize = 16;
 
 /// The properties of a role that the cluster knows.
@@ -165,6 +167,12 @@ impl MemberInfo {
     pub fn performs(&self, name: &str) -> bool {
         self.roles.iter().any(|role| role.name.as_str() == name)
     }
+}
+
+/// Whether neither the regions among these roles nor the others exceed [`MAX_ROLES`].
+pub(crate) fn fit_one_host<'a>(roles: impl Iterator<Item = &'a SectionKind>) -> bool {
+    let (regions, others): (Vec<_>, Vec<_>) = roles.partition(|role| RegionName::of_role(role).is_some());
+    regions.len() <= MAX_ROLES && others.len() <= MAX_ROLES
 }
 
 /// Unverified information about a member of another neighborhood, which members pass on to each other.

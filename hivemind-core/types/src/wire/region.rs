@@ -10,8 +10,10 @@ use thiserror::Error;
 
 use crate::ids::{GroupId, NodeId, SectionKind};
 
-/// The maximum number of regions besides [`RegionName::GLOBAL`].
+/// The maximum number of regions besides [`RegionName::GLOBAL`], until the feature `v0-1-3` raises it to 256.
 pub const MAX_REGIONS: usize = 15;
+/// The same with that feature. Every node knows all regions and their voters.
+pub(crate) const MAX_CLUSTER_REGIONS: usize = 256;
 /// The maximum number of state machines with voters of their own. They do not count for [`MAX_REGIONS`].
 pub const MAX_STATE_MACHINES: usize = 64;
 /// The maximum number of voters that a region can have.

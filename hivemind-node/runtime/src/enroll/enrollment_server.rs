@@ -26,7 +26,7 @@ use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding,
+    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_DETAILED_COPIES, MAX_VOTERS, channel_binding,
     receive_request, send_message,
 };
 use super::tunnel::accept_tunnels;
@@ -147,10 +147,10 @@ impl EnrollmentServer {
                 Err(_) => EnrollmentResponse::RetryLater,
             },
             EnrollmentRequest::RegionCopies { known } => {
-                self.own_copies(&known, &view, connection).await.map_or(EnrollmentResponse::RetryLater, EnrollmentResponse::RegionCopies)
+                self.own_copies(&known, MAX_COPIES, &view, connection).await.map_or(EnrollmentResponse::RetryLater, EnrollmentResponse::RegionCopies)
             }
             EnrollmentRequest::DetailedCopies { known } => {
-                let Some(own) = self.own_copies(&known, &view, connection).await else { return EnrollmentResponse::RetryLater };
+                let Some(own) = self.own_copies(&known, MAX_DETAILED_COPIES, &view, connection).await else { return EnrollmentResponse::RetryLater };
                 let details = own.copies.iter().map(CopyDetails::of).collect();
                 EnrollmentResponse::DetailedCopies(own, details)
             }
@@ -163,9 +163,9 @@ impl EnrollmentServer {
     }
 
     /// A client that is not a member learns only the names in `known`. `None` if the node has stopped.
-    async fn own_copies(&self, known: &[RegionName], view: &View, connection: &Connection) -> Option<HostCopies> {
+    async fn own_copies(&self, known: &[RegionName], max: usize, view: &View, connection: &Connection) -> Option<HostCopies> {
         let mut own = self.handle.query(|machine| machine.region_copies()).await.ok()?;
-        own.copies.truncate(MAX_COPIES);
+        own.copies.truncate(max);
         if peer_public_key(connection).is_none_or(|key| view.cluster_state.member_by_key(&key).is_none()) {
             for copy in &mut own.copies {
                 copy.region.take_if(|name| !known.contains(name));

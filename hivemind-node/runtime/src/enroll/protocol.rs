@@ -18,8 +18,12 @@ pub(super) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
 /// Maximum number of certificates in a response: the node's own, and the cross certificate of the CA.
 pub(super) const MAX_CERTIFICATES: usize = 2;
 pub(super) const MAX_VOTERS: usize = 16;
-/// The maximum number of copies of regions in a response.
+/// A voter that a backup has restored has a copy of each region.
+const MAX_RESPONSE_LENGTH: usize = 64 << 10;
+/// The maximum number of copies of regions in a response to version 0.1.2.
 pub(super) const MAX_COPIES: usize = 64;
+/// The same for later versions.
+pub(super) const MAX_DETAILED_COPIES: usize = 400;
 /// The maximum time to transfer the snapshot of a region, or a chunk of one of its files.
 pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
@@ -157,8 +161,8 @@ pub(super) async fn send_message<T: Serialize>(stream: &mut SendStream, message:
 
 /// Receives the only message of a stream.
 pub(super) async fn receive_message<T: DeserializeOwned>(stream: &mut RecvStream) -> Result<T, ProtocolError> {
-    let bytes = stream.read_to_end(MAX_MESSAGE_LENGTH).await.map_err(|_| ProtocolError)?;
-    codec::decode::<T, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
+    let bytes = stream.read_to_end(MAX_RESPONSE_LENGTH).await.map_err(|_| ProtocolError)?;
+    codec::decode::<T, MAX_RESPONSE_LENGTH>(&bytes).map_err(|_| ProtocolError)
 }
 
 /// Receives the first message of a connection. It ends with its stream, unless it begins a tunnel.

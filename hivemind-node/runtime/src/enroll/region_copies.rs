@@ -1,5 +1,6 @@
 //! Asks other hosts for their copies of regions.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use hivemind_core::cluster_state::ClusterState;
@@ -15,18 +16,19 @@ use super::enrollment_client::{EnrollmentClient, ExpectedCa};
 use super::protocol::{CopyAnswer, EnrollmentRequest, EnrollmentResponse};
 use super::{EnrollError, ask_all};
 
-/// The maximum number of members to ask.
+/// The maximum number of members to ask, unless more have a copy in use.
 const MAX_ASKED_HOSTS: usize = 256;
 
 /// The members to ask. In a large cluster, these are the ones that take part in regions or may vote, and some others.
 pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
     let mut members: Vec<&MemberInfo> = state.members().values().map(|member| &**member).filter(|member| !member.is_behind_nat()).collect();
+    let holders: BTreeSet<_> = state.regions().values().flat_map(|region| region.members()).chain(state.voters()).collect();
     members.sort_by_key(|member| {
-        let has_copy = state.is_voter(member.node) || state.regions().values().any(|region| region.has_member(member.node));
+        let has_copy = holders.contains(&member.node);
         let may_have_copy = member.voter_eligible || member.roles.iter().any(|role| RegionName::of_role(&role.name).is_some());
         (!has_copy, !may_have_copy)
     });
-    members.truncate(MAX_ASKED_HOSTS);
+    members.truncate(MAX_ASKED_HOSTS.max(holders.len()));
     members
 }
 

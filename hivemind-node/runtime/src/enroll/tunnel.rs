@@ -27,7 +27,7 @@ const RECEIVE_WINDOW: u32 = 256 << 10;
 /// A node keeps connections to this many members: usually a voter and an observer.
 const KEPT_CONNECTIONS: usize = 2;
 /// For each scrape of its metrics, a voter asks the voters of all regions.
-const KEPT_CONNECTIONS_OF_VOTER: usize = 128;
+const KEPT_CONNECTIONS_OF_VOTER: usize = 1_024;
 
 #[doc(hidden)]
 impl NodeHandle {
