@@ -57,6 +57,7 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 pub mod internal {
     pub use crate::copies::fixed_copies::region_of_fixed_group;
     pub use crate::copies::is_recovered_with_cluster;
+    pub use crate::copies::region_backup::{RegionBackup, SavedRegion};
     pub use crate::copies::stored_copy::FoundLog;
     pub use crate::groups::health::surveyed_comparisons;
     pub use crate::groups::history::with_required_version;
@@ -68,10 +69,11 @@ pub mod internal {
     pub use crate::machine::interface::overdue_leaders::overdue_leaders;
     pub use crate::machine::interface::source::{Source, SourceState};
     pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
-    pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup};
+    pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup, unconfirmed_backup};
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::requests::publish_requests::ANNOUNCED_SECTION;
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
+    pub use crate::node_message::backup::{BackupMessage, BackupStep, BackupTransfer};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
     pub use crate::raft::log_loss::{EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above};

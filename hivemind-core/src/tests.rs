@@ -42,6 +42,7 @@ fn the_encoding_of_frames_is_as_released() {
         .with_added_variant("Message::Comparison", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Clock", "it needs the feature v0-1-3")
         .with_added_variant("Message::Handover", crate::wire::feature::V0_1_3)
+        .with_added_variant("Message::Backup", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Interest", crate::wire::feature::V0_1_3)
         .with::<GroupOutcome>("GroupOutcome")
         .with::<ClusterSnapshot>("ClusterSnapshot")

@@ -164,7 +164,8 @@ pub enum RegionRecoveryError {
     /// The control plane must record the recovery.
     #[error(
         "this host has no contact with a majority of the cluster's voters. If that majority is lost, run `hivemind recover` on a voter that is \
-         left: its plan includes the regions"
+         left: its plan includes the regions. A ship needs its link for this; until then, save the region with \
+         `hivemind backup FILE --region NAME`"
     )]
     NoQuorum,
     /// The region `global` has the voters of the cluster.
@@ -241,6 +242,12 @@ pub enum RegionRecoveryError {
     /// The state machine still has the voters of the cluster.
     #[error("only `hivemind recover` continues this state machine, until you run `hivemind features enable v0-1-3`")]
     NotARegion,
+    /// The backup is not of this cluster.
+    #[error("this is a backup of another cluster")]
+    OtherCluster,
+    /// The region works on the ship with this name.
+    #[error("the region works on the ship {0}. If that was just lost, try again when `hivemind members` shows its hosts as cut off")]
+    WorksAboard(String),
 }
 
 fn anyway(own: Option<&String>) -> String {

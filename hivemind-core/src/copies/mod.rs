@@ -15,6 +15,7 @@
 //! | `differing` | sets a copy aside that differs from those of the other voters |
 //! | `set_aside` | the list of these copies, and their format on disk |
 //! | `recovery` | lists the copies, and continues a region with one |
+//! | `region_backup` | continues a region with its backup |
 //! | `handover` | passes the copy of a state machine from a daemon to its program |
 //! | `choice` | compares the copies of several hosts |
 //! | `repair` | gets new copies for a voter that has lost a log |
@@ -31,6 +32,7 @@ mod host;
 mod log_failures;
 mod record_files;
 mod recovery;
+pub(crate) mod region_backup;
 mod repair;
 mod replicas;
 mod retention;

@@ -122,6 +122,7 @@ use crate::keys::Keys;
 use crate::membership::Membership;
 use crate::message::GroupOutcome;
 use crate::node_message::NodeFrame;
+use crate::node_message::backup::BackupMessage;
 use crate::own_membership::NodeProfile;
 use crate::problem::ProblemKind;
 use crate::rng::Rng;
@@ -183,6 +184,8 @@ pub struct Machine {
     requests: ControlClient,
     confirmations: VoterConfirmations,
     surveys: Surveys,
+    /// What the current frame has for the driver.
+    received_backup: Option<BackupMessage>,
     /// How often operators have asked this node to compare a copy.
     requested_verifications: u64,
     /// For how many of these requests the driver has checked the logs.
@@ -227,6 +230,7 @@ impl Machine {
                     if let Err(reason) = frame.and_then(|frame| self.handle_frame(peer, source, frame)) {
                         context!(self).report_dropped(peer, reason);
                     }
+                    answer = self.received_backup.take().map(InputAnswer::Backup);
                 }
             }
             MachineInput::Disconnected { peer } => {
@@ -343,6 +347,10 @@ impl Machine {
             MachineInput::PlanRegionRecovery { name, selected, others } => {
                 answer = Some(InputAnswer::RegionRecoveryPlan(self.choose_region_copy(&name, selected.as_deref(), &others)));
             }
+            MachineInput::PlanRegionRestore { backup, others } => {
+                answer = Some(InputAnswer::RegionRecoveryPlan(self.choose_backup(&backup, &others)));
+            }
+            MachineInput::SendBackup(message) => self.send_backup(message),
             MachineInput::DeleteRegionCopy { id } => answer = Some(InputAnswer::RegionCopyDeleted(self.delete_unused_copy(&id))),
         }
         // `poll_effect` processes the groups and their outputs, once for a whole batch of requests.

@@ -1,5 +1,6 @@
 //! Everything that one node can send to another, as one open enum.
 
+pub(crate) mod backup;
 pub(crate) mod batch;
 pub(crate) mod channel;
 mod clock;
@@ -14,6 +15,7 @@ mod site;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use self::backup::BackupMessage;
 use self::channel::{Request, Response};
 pub(crate) use self::clock::ClockMessage;
 use self::comparison::ComparisonMessage;
@@ -61,6 +63,7 @@ pub(crate) enum NodeMessage {
         group: GroupId,
         message: HandoverMessage,
     },
+    Backup(BackupMessage),
     Interest {
         group: GroupId,
         interest: Interest,

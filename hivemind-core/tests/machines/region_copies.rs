@@ -1,6 +1,7 @@
 //! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do not return.
 
 use hivemind_core::ids::{GroupId, RequestId};
+use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{
     ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RecoveryError, RegionRecoveryError, region_outlooks,
@@ -75,6 +76,7 @@ for_each_content!(
     a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered,
     deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later,
     a_restore_goes_back_to_the_records_of_a_running_region_on_request,
+    the_last_host_saves_a_region_that_then_continues_elsewhere,
 );
 
 fn a_region_that_is_newer_than_the_backup_continues(content: Content) {
@@ -540,4 +542,50 @@ fn the_released_methods_of_a_machine_still_recover_a_region() {
     net.call("r1", |machine| machine.handle(Input::Propose { request: RequestId(1), command }, now));
     net.run(seconds(7));
     assert_eq!(keys(&mut net, "v1").unwrap(), ["a"]);
+}
+
+fn plan_restore(net: &mut Network, at: &str, backup: &RegionBackup) -> Result<ControlOperation, RegionRecoveryError> {
+    let others = all_copies(net).into_iter().filter(|host| host.host.as_str() != at).collect();
+    match net.answer_to(at, MachineInput::PlanRegionRestore { backup: Box::new(backup.clone()), others }) {
+        Some(InputAnswer::RegionRecoveryPlan(plan)) => plan,
+        other => panic!("not a plan: {other:?}"),
+    }
+}
+
+fn the_last_host_saves_a_region_that_then_continues_elsewhere(content: Content) {
+    let mut net = content.cluster(&HOSTS[..3]);
+    assert!(put(&mut net, "v1", "saved"));
+    let group = region(&net, "v1").expect("it exists").0;
+    kill(&mut net, &HOSTS[..3]);
+    net.restart("r3");
+    net.run(seconds(5));
+    let snapshot = unconfirmed_backup(net.machine("r3"), group).expect("a copy").encode().snapshots[&group].clone();
+    let state = &net.machine("r3").view().expect("a member").cluster_state;
+    let backup = RegionBackup { region: SavedRegion::new(state, group, false).expect("it exists"), snapshot };
+    net.kill("r3");
+    net.start("r4", NodeKind::RegionHost, &VOTERS);
+    net.run(seconds(20));
+
+    let mut foreign = backup.clone();
+    foreign.region.cluster.0 ^= 1;
+    assert_eq!(plan_restore(&mut net, "r4", &foreign), Err(RegionRecoveryError::OtherCluster));
+    let operation = plan_restore(&mut net, "r4", &backup).expect("the region is lost");
+    commit(&mut net, "r4", operation);
+    assert_eq!(keys(&mut net, "r4").expect("it works"), ["saved"]);
+    assert!(matches!(plan_restore(&mut net, "r4", &backup), Err(RegionRecoveryError::Works { .. })));
+    net.restart("r1");
+    net.run(seconds(20));
+    assert_eq!(hosts_with_set_aside(&net), ["r1"]);
+}
+
+#[test]
+fn only_a_voter_of_the_cluster_can_ask_for_the_backup_of_a_region() {
+    let mut net = cluster_of(Content::Records.network(), &HOSTS[..2]);
+    for (sender, named, dropped) in [("v1", "v1", 0), ("r2", "r2", 1), ("r2", "v1", 1)] {
+        let before = net.machine("r1").status().dropped_frames;
+        let transfer = BackupTransfer { voter: net.node(named), host: net.node("r1"), number: 1 };
+        net.handle(sender, MachineInput::SendBackup(BackupMessage { transfer, step: BackupStep::Wanted { offset: 0, max: 1 } }));
+        net.run(seconds(1));
+        assert_eq!(net.machine("r1").status().dropped_frames - before, dropped, "{sender} as {named}");
+    }
 }

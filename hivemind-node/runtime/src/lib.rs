@@ -50,6 +50,7 @@ pub use state_machine::{Replicated, StateMachine, StateMachineError, StateMachin
 #[doc(hidden)]
 pub mod internal {
     pub use crate::backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
+    pub use crate::backup::one_region::{RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup};
     pub use crate::backup::sealed_text::MIN_PASSPHRASE;
     pub use crate::driver::ProtocolRuntime;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};

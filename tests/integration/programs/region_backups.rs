@@ -11,6 +11,7 @@ use crate::backup_files::tool;
 for_each_content!(
     a_restored_region_is_in_the_next_backup_and_reaches_new_hosts,
     the_folders_of_crashed_hosts_give_a_copy_that_can_be_recovered,
+    a_backup_of_one_region_brings_it_back_and_changes_nothing_else,
 );
 
 /// Restores the file `saved` of a host on a new one.
@@ -61,6 +62,8 @@ fn the_folders_of_crashed_hosts_give_a_copy_that_can_be_recovered(content: Conte
     assert_eq!(tool(&voter, "backup saved --data-dir data").status, 1, "the region is missing");
     let saved: Value = tool(&voter, &format!("backup saved --json --data-dir data --data-dir {}", host.host.data_dir())).json();
     assert_eq!(saved["warnings"], Value::Null);
+    tool(&voter, &format!("backup one --region eu --data-dir data --data-dir {}", host.host.data_dir())).success();
+    assert_eq!(tool(&voter, "backup verify one --json").json::<Value>()["region"], "eu");
 
     let (first, daemon) = restore(&voter, &[]);
     daemon.stop();
@@ -68,4 +71,25 @@ fn the_folders_of_crashed_hosts_give_a_copy_that_can_be_recovered(content: Conte
     let (second, _daemon) = restore(&first, &[]);
     tool(&second, "region recover eu --yes").success();
     assert_new_host_gets_key(content, &second, "in-log");
+}
+
+fn a_backup_of_one_region_brings_it_back_and_changes_nothing_else(content: Content) {
+    let (voter, _daemon) = Host::first_voter();
+    content.create(&voter, 1);
+    let mut host = content.join(&voter, "db1");
+    host.put("saved");
+    // A busy machine can mark the host as failed for a moment.
+    let fetched = voter.path("fetched");
+    voter.poll(&["backup", fetched.to_str().unwrap(), "--region", "eu"], |_: &Value| true);
+    host.kill();
+    assert_eq!(tool(&voter, "backup verify fetched --json").json::<Value>()["region"], "eu");
+    for refused in ["restore fetched --without-key --yes", "region recover us --from fetched --yes", "backup other --region global"] {
+        assert_eq!(tool(&voter, refused).status, 1, "{refused}");
+    }
+
+    tool(&voter, "kv set later 1").success();
+    tool(&voter, "region delete eu --yes").success();
+    tool(&voter, "region recover eu --from fetched --yes").success();
+    assert_new_host_gets_key(content, &voter, "saved");
+    tool(&voter, "kv show later").success();
 }

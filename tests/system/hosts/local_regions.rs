@@ -118,6 +118,10 @@ fn a_ship_takes_commands_and_has_locks_without_its_link() {
         poll(sender, &format!("run {key_option} --on h5 --wait -- echo ahoy"), |output| output == "h5 | ahoy\n");
     }
     check_ashore(voter);
+    for asker in &cluster.hosts {
+        let file = asker.path("aurora.backup");
+        succeed(asker, &format!("backup {} --region aurora", file.display()));
+    }
 
     send(&plain, "POST", "/srv/pump/leader?ttl=1h", r#"{"name":"other"}"#);
     succeed(&plain, "lock pump --region aurora --wait 0s -- true");

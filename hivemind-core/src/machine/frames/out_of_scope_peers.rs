@@ -83,6 +83,7 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
         | NodeMessage::Comparison { .. }
         | NodeMessage::Clock(_)
         | NodeMessage::Handover { .. }
+        | NodeMessage::Backup(_)
         | NodeMessage::Interest { .. }
         | NodeMessage::Group { .. }
         | NodeMessage::Peer { .. }

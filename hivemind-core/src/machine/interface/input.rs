@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::copies::region_backup::RegionBackup;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
 use crate::message::GroupRequest;
+use crate::node_message::backup::BackupMessage;
 use crate::node_message::comparison::CopyChoice;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
@@ -286,6 +288,17 @@ pub enum MachineInput {
         /// The copies of the other hosts that have answered.
         others: Vec<HostCopies>,
     },
+    /// Like [`MachineInput::PlanRegionRecovery`], with a backup as the copy. The node must have its files of records.
+    #[doc(hidden)]
+    PlanRegionRestore {
+        /// The region and its data.
+        backup: Box<RegionBackup>,
+        /// The copies of the other hosts that have answered.
+        others: Vec<HostCopies>,
+    },
+    /// Sends a message about the backup of a region. It can be lost.
+    #[doc(hidden)]
+    SendBackup(BackupMessage),
     /// Deletes a copy of a region, unless the cluster uses it. Returns [`InputAnswer::RegionCopyDeleted`].
     DeleteRegionCopy {
         /// The [id](crate::machine::CopyInfo::id) of the copy.
@@ -307,4 +320,7 @@ pub enum InputAnswer {
     RegionRecoveryPlan(Result<ControlOperation, RegionRecoveryError>),
     /// Whether the copy existed, and was not in use.
     RegionCopyDeleted(bool),
+    /// The received frame has this message for the driver. Its sender has the right to it.
+    #[doc(hidden)]
+    Backup(BackupMessage),
 }

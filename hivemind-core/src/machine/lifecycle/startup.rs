@@ -184,6 +184,7 @@ impl Machine {
             awaits_founders: false,
             views: Default::default(),
             dropped_frames: 0,
+            received_backup: None,
         };
         if let Some(identity) = &machine.identity {
             machine.groups.set_differing_ends(machine.copies.differing_ends(identity.epoch.generation));

@@ -24,6 +24,7 @@ use super::recovery_notice::notice_of_voter;
 use crate::caught_panic::catch_panic;
 use crate::cluster_state::ClusterState;
 use crate::control::{ControlPlane, ReplicatedState};
+use crate::copies::region_backup::{RegionBackup, SavedRegion};
 use crate::copies::{RestoredCopies, copy_of_backup};
 use crate::groups::{InstalledGroup, OpaqueCopy, ReplicatedData as _, files_of_snapshot, snapshot_data, snapshot_time};
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
@@ -33,10 +34,15 @@ use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_l
 use crate::storage::{Identity, Write};
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
+use crate::wire::codec;
 use crate::wire::command::Refusal;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::{Recovery, SignedRecovery};
 use crate::wire::region::RegionName;
+
+/// In the backup of one region, these bytes and a [`SavedRegion`] take the place of the control plane. No snapshot has the version 0, so no
+/// release restores a cluster from it.
+const ONE_REGION: &[u8] = b"\0region-1";
 
 /// The data of all Raft groups, as one voter had it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -184,6 +190,43 @@ impl Machine {
 pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
     let copy: Box<dyn SnapshotEncoder + Send> = Box::new(machine.copies.held_copies(&machine.host_view()).remove(&group)?);
     Some(machine.backup_source(BTreeMap::from([(group, copy)])))
+}
+
+/// All that the replica of a region has, without a majority. That includes the last entries of its log, which may have been acknowledged.
+pub fn unconfirmed_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
+    // An outvoted copy may have wrong records.
+    if machine.region_copies().copies.iter().any(|copy| copy.group == group && copy.is_replica && copy.differs) {
+        return None;
+    }
+    let (_, copy) = machine.groups.contents().freeze(group, &*machine.keys)?;
+    let encoder = catch_panic(|| copy.encoder(&*machine.keys)).ok()?.ok()?;
+    Some(machine.backup_source(BTreeMap::from([(group, encoder)])))
+}
+
+impl RegionBackup {
+    /// `None` for the backup of a cluster.
+    pub fn only_region_of(backup: &Backup) -> Option<Self> {
+        let encoded = backup.snapshots.get(&GroupId::CONTROL)?.strip_prefix(ONE_REGION)?;
+        let region = codec::decode::<SavedRegion, 1024>(encoded).ok().filter(|region| region.group.is_created_region())?;
+        Some(RegionBackup { snapshot: backup.snapshots.get(&region.group)?.clone(), region })
+    }
+
+    /// The created region with this name, in a backup of that region or of the cluster.
+    pub fn find(backup: &Backup, name: &RegionName) -> Option<Self> {
+        if let Some(only) = Self::only_region_of(backup) {
+            return (only.region.name == *name).then_some(only);
+        }
+        let decoded = backup.clone().decode().ok()?;
+        let (group, _) = decoded.cluster_state().region(name)?;
+        let region = SavedRegion::new(decoded.cluster_state(), group, true)?;
+        Some(RegionBackup { region, snapshot: backup.snapshots.get(&group)?.clone() })
+    }
+
+    /// A backup that has only this region.
+    pub fn into_backup(self) -> Backup {
+        let description = Bytes::from([ONE_REGION, &codec::encode(&self.region)[..]].concat());
+        Backup { snapshots: BTreeMap::from([(GroupId::CONTROL, description), (self.region.group, self.snapshot)]) }
+    }
 }
 
 /// What a backup tells about a state machine without its program.

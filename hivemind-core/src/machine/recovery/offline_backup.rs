@@ -14,6 +14,7 @@ use thiserror::Error;
 use super::backup::Backup;
 use crate::cluster_state::ClusterState;
 use crate::control::ReplicatedState;
+use crate::copies::region_backup::{RegionBackup, SavedRegion};
 use crate::copies::stored_copy::{FoundLog, StoredCopy};
 use crate::ids::GroupId;
 use crate::keys::Keys;
@@ -49,6 +50,8 @@ pub enum OfflineError {
     UnknownRegion(String),
     #[error("no copy {0} of the cluster or its regions was found; without --copy, this command lists the copies")]
     UnknownCopy(String),
+    #[error("no readable copy of the region {0} was found; pass the data folder of one of its voters with --data-dir")]
+    NoRegion(RegionName),
 }
 
 /// Where the backup of a group has come from.
@@ -131,13 +134,41 @@ impl OfflineBackup {
                 self.missing.push(format!("the backup lacks {}: the cluster does not have its region", copy.place));
             }
         }
+        self.check_choice()?;
+        Ok(state)
+    }
 
+    /// Like [`OfflineBackup::assemble`], for one created region. The folder of any of its voters is enough.
+    ///
+    /// # Errors
+    /// [`OfflineError`].
+    pub fn assemble_region(&mut self, name: &RegionName, files: &Arc<dyn Files>, keys: &dyn Keys) -> Result<ClusterState, OfflineError> {
+        let no_region = || OfflineError::NoRegion(name.clone());
+        // The state of the cluster only tells the group of the region, so its gaps do not matter.
+        let known_gaps = self.missing.len();
+        let state = self.add_control_plane(files, keys)?;
+        self.missing.truncate(known_gaps);
+        self.saved.clear();
+
+        let (group, _) = state.region(name).ok_or_else(no_region)?;
+        self.add_group(group, name.as_str(), files, keys)?;
+        for other in &self.copies {
+            self.unused.remove(&other.id);
+        }
+        let snapshot = self.backup.snapshots.remove(&group).ok_or_else(no_region)?;
+        let region = SavedRegion::new(&state, group, false).ok_or_else(no_region)?;
+        self.backup = RegionBackup { region, snapshot }.into_backup();
+        self.check_choice()?;
+        Ok(state)
+    }
+
+    fn check_choice(&self) -> Result<(), OfflineError> {
         if let Some(name) = self.choice.stop_before.keys().find(|name| self.saved.iter().all(|group| group.name != **name)) {
             return Err(OfflineError::UnknownRegion(name.clone()));
         }
         match &self.choice.copy {
             Some(id) if self.saved.iter().all(|group| group.copy != *id) => Err(OfflineError::UnknownCopy(id.clone())),
-            _ => Ok(state),
+            _ => Ok(()),
         }
     }
 

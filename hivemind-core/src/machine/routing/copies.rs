@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use hivemind_records::store::Files;
 
+use crate::copies::region_backup::RegionBackup;
 use crate::copies::{ControlCopy, ControlPart, HostAccess, HostCopies, HostView, Output, RegionCopies, RegionRecoveryError};
 use crate::groups::{CopyProgress, RegionCopy, RepairCounts};
 use crate::ids::{GroupId, WriteId};
@@ -116,8 +117,18 @@ impl Machine {
         selected: Option<&str>,
         others: &[HostCopies],
     ) -> Result<ControlOperation, RegionRecoveryError> {
-        let is_disk_full = self.problems.driver_findings.iter().any(|finding| finding.kind == ProblemKind::DiskFull);
+        let is_disk_full = self.is_disk_full();
         self.with_copies(|copies, host| copies.choose_region_copy(name, selected, others, is_disk_full, &host.view()))
+    }
+
+    /// The same, with a backup as the copy.
+    pub(crate) fn choose_backup(&mut self, backup: &RegionBackup, others: &[HostCopies]) -> Result<ControlOperation, RegionRecoveryError> {
+        let is_disk_full = self.is_disk_full();
+        self.with_copies(|copies, host| copies.choose_backup(backup, others, is_disk_full, &host.view()))
+    }
+
+    fn is_disk_full(&self) -> bool {
+        self.problems.driver_findings.iter().any(|finding| finding.kind == ProblemKind::DiskFull)
     }
 
     /// Deletes a copy, unless the cluster uses it. Returns whether it did.

@@ -62,6 +62,7 @@ impl Machine {
             }
             NodeMessage::Interest { group, interest } => return self.dispatch_to_group(from, group, Incoming::Interest(interest)),
             NodeMessage::Comparison { group, message } => return self.dispatch_comparison(from, group, message),
+            NodeMessage::Backup(message) => return self.dispatch_backup(from, message),
             NodeMessage::Clock(message) => self.steady_clock.handle_message(from, message, &mut context!(self)),
             NodeMessage::Handover { group, message } => self.with_copies(|copies, host| copies.handle_handover(from, group, message, host)),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),

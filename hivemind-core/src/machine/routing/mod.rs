@@ -1,6 +1,7 @@
 //! Passes messages, events, outputs and finished writes to the subsystems that need them.
 
 mod applied_events;
+mod backups;
 pub(crate) mod comparisons;
 mod copies;
 mod durable_writes;

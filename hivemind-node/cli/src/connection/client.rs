@@ -87,6 +87,10 @@ impl ApiClient {
         Ok(http.map_err(|error| CliError::Usage(error.to_string()))?.region(region))
     }
 
+    pub(crate) fn is_for_created_region(&self) -> bool {
+        self.region.as_ref().is_some_and(|region| !region.is_global())
+    }
+
     pub(crate) fn has_credential(&self) -> bool {
         self.credential.is_some()
     }

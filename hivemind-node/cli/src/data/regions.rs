@@ -17,7 +17,7 @@ use crate::cluster::voters::describe_groups;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::recovery::confirm_date::{self, ConfirmDateArgs};
-use crate::recovery::region_copies;
+use crate::recovery::region_copies::{self, RecoverArgs};
 use crate::recovery::salvage::{self, SalvageArgs};
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
@@ -84,19 +84,9 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Continue a region with a copy of this host, after the majority of its voters was lost for good
-    #[command(after_help = "Example:\n  hivemind region recover eu")]
-    Recover {
-        /// Region
-        #[arg(value_parser = RegionName::new)]
-        name: RegionName,
-        /// Use this copy, as `hivemind region copies` shows it, even if another one is newer. Default: the newest
-        #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
-        copy: Option<String>,
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
-    },
+    /// Continue a region with a copy of this host or a backup, after the majority of its voters was lost for good
+    #[command(after_help = "Example:\n  hivemind region recover eu\n  hivemind region recover eu --from eu.backup")]
+    Recover(RecoverArgs),
     /// List the records that no voter can read. Take them from a backup, or give them up
     #[command(after_help = "Example:\n  hivemind region salvage global\n  hivemind region salvage global --from cluster.backup")]
     Salvage(SalvageArgs),
@@ -117,7 +107,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, print
         RegionSubcommand::Show { name } => show(client, name, printer).await,
         RegionSubcommand::Verify(args) => comparison::verify(client, args, printer).await,
         RegionSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
-        RegionSubcommand::Recover { name, copy, yes } => region_copies::recover(client, name, copy.as_deref(), *yes, printer).await,
+        RegionSubcommand::Recover(args) => region_copies::recover(client, args, printer).await,
         RegionSubcommand::ConfirmDate(args) => confirm_date::run(client, args, printer).await,
         RegionSubcommand::Salvage(args) => salvage::run(client, args, printer).await,
         RegionSubcommand::Copies { name } => region_copies::list(client, name.as_ref(), printer).await,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::BackupOptions;
-use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::internal::RegionBackup;
 use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::machine::Backup;
 use hivemind_core::wire::feature::RECORDS_3;
@@ -18,7 +18,7 @@ use serde::de::IgnoredAny;
 use super::backup_download::{Source, print_backup};
 use super::backup_encryption::EncryptionArgs;
 use super::backup_series::{path_in_series, surplus};
-use super::backup_summary::{VerifyArgs, missing_regions, regions, report_regions_on_ships, verify, warn_of_losses};
+use super::backup_summary::{VerifyArgs, missing_regions, regions, report_regions_on_ships, report_unconfirmed, verify, warn_of_losses};
 use super::offline_backup::{OfflineArgs, OfflineSource};
 use super::partial_backup::PartialBackup;
 use crate::connection::client::ApiClient;
@@ -51,6 +51,9 @@ struct CreateArgs {
     /// The file to create, or `-` for standard output
     #[arg(required = true)]
     file: Option<PathBuf>,
+    /// Save only this region, also from a ship. On a host of the region, this needs neither the link nor a majority
+    #[arg(long, value_name = "NAME", value_parser = RegionName::new, conflicts_with = "with_ca_key")]
+    region: Option<RegionName>,
     /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored cluster gets a new CA
     #[arg(long)]
     with_ca_key: bool,
@@ -77,9 +80,19 @@ impl CreateArgs {
         let passphrase = self.with_ca_key.then(|| read_passphrase(self.passphrase_file.as_deref(), true, printer));
         let options = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: self.copy.clone(), saved_files: Vec::new() };
         if self.offline.is_given() {
-            return Ok(Source::Folders(Box::new(OfflineSource::read(&self.offline, options, printer)?)));
+            return Ok(Source::Folders(Box::new(OfflineSource::read(&self.offline, options, self.region.as_ref(), printer)?)));
         }
-        Ok(Source::Node(Box::new(ApiClient::new(server, printer)?), options))
+        let client = Box::new(ApiClient::new(server, printer)?);
+        match &self.region {
+            Some(_) if self.copy.is_some() => Err(CliError::Usage("--copy with --region needs --data-dir".to_owned())),
+            Some(name) => Ok(Source::Region(client, name.clone())),
+            None => Ok(Source::Node(client, options)),
+        }
+    }
+
+    /// What the backup has, for messages.
+    fn subject(&self) -> String {
+        self.region.as_ref().map_or_else(|| "the state of the cluster".to_owned(), |name| format!("the region {name}"))
     }
 }
 
@@ -99,6 +112,14 @@ impl Findings {
     fn report(file: &BackupFile, source: &Source, printer: &Printer) -> Result<Self, CliError> {
         let backup = &file.backup;
         debug_assert!(backup.snapshots.contains_key(&GroupId::CONTROL));
+        if let Some(RegionBackup { region, .. }) = RegionBackup::only_region_of(backup) {
+            let mut warnings = Vec::from_iter(report_unconfirmed(&region, printer));
+            if let Source::Folders(folders) = source {
+                warnings.extend_from_slice(&folders.warnings);
+            }
+            let has_losses = report_losses(backup, [(region.group, region.name.as_str())], printer);
+            return Ok(Findings { cluster: region.cluster, has_losses, regions_on_ships: Vec::new(), missing: Vec::new(), warnings });
+        }
         let decoded = backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("the new backup is unusable: {error}")))?;
         let state = decoded.cluster_state();
         let mut missing = missing_regions(backup, state);
@@ -106,7 +127,7 @@ impl Findings {
         match source {
             // A copy of `global` is set aside without the other regions.
             Source::Node(_, options) if options.copy.is_some() => missing.clear(),
-            Source::Node(..) => {}
+            Source::Node(..) | Source::Region(..) => {}
             Source::Folders(folders) => {
                 warnings.clone_from(&folders.warnings);
                 if folders.needs_global && !backup.snapshots.contains_key(&GLOBAL) {
@@ -118,7 +139,7 @@ impl Findings {
         let may_have_losses = state.has_feature(RECORDS_3) || matches!(source, Source::Folders(_));
         Ok(Findings {
             cluster: state.cluster(),
-            has_losses: may_have_losses && report_losses(backup, state, printer),
+            has_losses: may_have_losses && report_losses(backup, regions(state), printer),
             regions_on_ships: report_regions_on_ships(backup, state, printer),
             missing,
             warnings,
@@ -183,7 +204,9 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
         partial.save_as(&incomplete)?;
         return Err(lacks_regions(&source, &missing, &incomplete.display().to_string()));
     }
-    let in_series = args.keep.map(|_| path_in_series(path, cluster, backup.created));
+    // Each region has a series of its own, so that its backups displace no others.
+    let series = path.with_added_extension(args.region.as_ref().map_or("", RegionName::as_str));
+    let in_series = args.keep.map(|_| path_in_series(&series, cluster, backup.created));
     let path = in_series.as_deref().unwrap_or(path);
     if in_series.is_some() {
         partial.verify()?;
@@ -203,8 +226,8 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
         regions_on_ships,
         warnings,
     };
-    printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
-    note_safekeeping(saved.has_ca_key, encrypted, printer);
+    printer.result(&saved, |saved| format!("saved {} to {}\n", args.subject(), saved.file))?;
+    note_safekeeping(args, saved.has_ca_key, encrypted, printer);
     match args.keep {
         Some(_) if has_losses => printer.note("all older backups stay until the salvage, because only they have the lost records"),
         Some(keep) => delete_older(path, keep, printer).map_err(|error| error.after("the new backup is complete"))?,
@@ -230,8 +253,8 @@ async fn print(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Res
         return Err(lacks_regions(&source, &missing, "the output"));
     }
     confirm_saved(&source, printer).await;
-    printer.note("wrote the state of the cluster to standard output");
-    note_safekeeping(backup.ca_key.is_some(), encrypted, printer);
+    printer.note(&format!("wrote {} to standard output", args.subject()));
+    note_safekeeping(args, backup.ca_key.is_some(), encrypted, printer);
     Ok(())
 }
 
@@ -260,7 +283,10 @@ async fn confirm_saved(source: &Source, printer: &Printer) {
     }
 }
 
-fn note_safekeeping(has_ca_key: bool, is_encrypted: bool, printer: &Printer) {
+fn note_safekeeping(args: &CreateArgs, has_ca_key: bool, is_encrypted: bool, printer: &Printer) {
+    if let Some(name) = &args.region {
+        return printer.note(&format!("if the region is lost, `hivemind region recover {name} --from BACKUP` continues it"));
+    }
     let ca_key = if has_ca_key { "the passphrase and " } else { "" };
     let age_key = if is_encrypted { "the secret that decrypts the file, and " } else { "" };
     printer.note(&format!(
@@ -277,9 +303,9 @@ fn delete_older(new: &Path, keep: u16, printer: &Printer) -> Result<(), CliError
 }
 
 /// Names the records that a backup lacks because no voter can read them. Returns whether there are any.
-fn report_losses(backup: &Backup, state: &ClusterState, printer: &Printer) -> bool {
+fn report_losses<'a>(backup: &Backup, regions: impl IntoIterator<Item = (GroupId, &'a str)>, printer: &Printer) -> bool {
     let mut has_losses = false;
-    for (group, name) in regions(state) {
+    for (group, name) in regions {
         let Some(region) = backup.region(group) else { continue };
         warn_of_losses(&region, name, printer);
         has_losses |= region.losses().next().is_some();

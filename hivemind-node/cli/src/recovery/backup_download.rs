@@ -7,6 +7,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use age::Encryptor;
 use hivemind_api::model::BackupOptions;
+use hivemind_core::internal::RegionBackup;
+use hivemind_core::size_text;
+use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, BackupStream};
 
 use super::offline_backup::OfflineSource;
@@ -21,6 +24,8 @@ const MAX_SAVED_FILES: usize = 10_000;
 /// Where a backup comes from.
 pub(super) enum Source {
     Node(Box<ApiClient>, BackupOptions),
+    /// A node that sends only this region.
+    Region(Box<ApiClient>, RegionName),
     Folders(Box<OfflineSource>),
 }
 
@@ -35,7 +40,15 @@ impl Download<'_> {
     /// Passes what is missing to `write`, and returns the head of the backup.
     pub(super) async fn run(self, source: &mut Source, write: impl FnMut(&[u8]) -> Result<(), CliError>) -> Result<BackupFile, CliError> {
         match source {
-            Source::Node(client, options) => self.receive(client, options.clone(), write).await,
+            Source::Node(client, options) => self.receive(client, "/api/v1/backup", options.clone(), write).await,
+            Source::Region(client, name) => {
+                let head = self.receive(client, &format!("/api/v1/regions/{name}/backup"), BackupOptions::default(), write).await?;
+                // The voter passes on whatever the host sends.
+                if RegionBackup::only_region_of(&head.backup).is_none_or(|sent| sent.region.name != *name) {
+                    return Err(CliError::NoAnswer(format!("{client} sent something else than a backup of the region {name}")));
+                }
+                Ok(head)
+            }
             Source::Folders(folders) => self.copy(&mut folders.stream, write).await,
         }
     }
@@ -55,16 +68,17 @@ impl Download<'_> {
     async fn receive(
         self,
         client: &ApiClient,
+        path: &str,
         options: BackupOptions,
         mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
     ) -> Result<BackupFile, CliError> {
         let Download { scanner, can_continue } = self;
         let saved_files = scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
-        let mut response = client.download("/api/v1/backup", &BackupOptions { saved_files, ..options }).await?;
+        let mut response = client.download(path, &BackupOptions { saved_files, ..options }).await?;
         let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
         let received = Arc::new(AtomicU64::new(0));
         let shown = Arc::clone(&received);
-        let _progress = ProgressLine::changing(move || format!("saved {} of {} MiB", shown.load(Ordering::Relaxed) >> 20, total >> 20));
+        let _progress = ProgressLine::changing(move || format!("saved {} of {}", size_text::format(shown.load(Ordering::Relaxed)), size_text::format(total)));
         let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
         let purpose = if can_continue { " to continue it" } else { "" };
         let interrupted = |error: String| {

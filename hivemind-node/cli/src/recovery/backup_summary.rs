@@ -1,5 +1,6 @@
 //! `hivemind backup verify`: checks a backup, and prints what it contains. It needs neither a node nor its settings.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -7,8 +8,8 @@ use clap::Args;
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::ids::GroupId;
-use hivemind_core::internal::SavedStateMachine;
+use hivemind_core::ids::{ClusterId, GroupId};
+use hivemind_core::internal::{RegionBackup, SavedRegion, SavedStateMachine};
 use hivemind_core::machine::Backup;
 use hivemind_core::size_text;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
@@ -43,6 +44,9 @@ struct BackupSummary {
     created: String,
     voter: String,
     members: u64,
+    /// Set if the backup has only this region, and no members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    region: Option<String>,
     has_ca_key: bool,
     encrypted: bool,
     streams: Vec<StreamSummary>,
@@ -75,6 +79,29 @@ struct StateMachineSummary {
     last_command: String,
 }
 
+/// What a backup says about its cluster.
+pub(super) struct Origin {
+    pub(super) cluster: ClusterId,
+    generation: u16,
+    /// The regions of either content.
+    pub(super) names: BTreeMap<GroupId, String>,
+    /// `None` in the backup of one region.
+    state: Option<ClusterState>,
+}
+
+impl Origin {
+    pub(super) fn of(backup: &Backup, path: &Path) -> Result<Self, CliError> {
+        if let Some(RegionBackup { region, .. }) = RegionBackup::only_region_of(backup) {
+            let names = BTreeMap::from([(region.group, region.name.to_string())]);
+            return Ok(Origin { cluster: region.cluster, generation: region.generation, names, state: None });
+        }
+        let state = backup.clone().decode().map_err(|error| unusable(path, error))?.cluster_state().clone();
+        let mut names = BTreeMap::from([(GLOBAL, RegionName::GLOBAL.to_owned())]);
+        names.extend(state.regions().iter().map(|(group, region)| (*group, region.name.to_string())));
+        Ok(Origin { cluster: state.cluster(), generation: state.epoch().generation, names, state: Some(state) })
+    }
+}
+
 pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
     let path = &args.file;
     let CheckedBackup { head, records, is_encrypted } = read_backup(path, &args.keys, printer)?;
@@ -83,10 +110,13 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
         printer.note("the values are not compared with their indexes, because a pipe can be read only once; pass a file or `-` for that");
     }
     let files = records.into_files();
-    let decoded = head.backup.clone().decode().map_err(|error| unusable(path, error))?;
-    let state = decoded.cluster_state();
+    let Origin { cluster, generation, names, state } = Origin::of(&head.backup, path)?;
+    let only = RegionBackup::only_region_of(&head.backup);
+    if let Some(only) = &only {
+        report_unconfirmed(&only.region, printer);
+    }
     let mut streams = Vec::new();
-    for (group, name) in regions(state).filter(|(group, _)| head.backup.snapshots.contains_key(group)) {
+    for (&group, name) in names.iter().filter(|(group, _)| group.has_records() && head.backup.snapshots.contains_key(group)) {
         let Some(region) = head.backup.region(group) else {
             return Err(unusable(path, format!("the records of the region {name} cannot be decoded; use another backup")));
         };
@@ -99,17 +129,18 @@ pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliErro
     }
     let summary = BackupSummary {
         file: path.display().to_string(),
-        cluster: state.cluster().to_string(),
-        generation: state.epoch().generation,
+        cluster: cluster.to_string(),
+        generation,
         created: rfc3339(head.created),
         voter: head.voter.to_string(),
-        members: state.members().len() as u64,
+        members: state.as_ref().map_or(0, |state| state.members().len() as u64),
+        region: only.map(|only| only.region.name.to_string()),
         has_ca_key: head.ca_key.is_some(),
         encrypted: is_encrypted,
         streams,
-        state_machines: state_machines_of(&head.backup, state, path)?,
-        missing_regions: missing_regions(&head.backup, state),
-        regions_on_ships: report_regions_on_ships(&head.backup, state, printer),
+        state_machines: state_machines_of(&head.backup, &names, path)?,
+        missing_regions: state.as_ref().map(|state| missing_regions(&head.backup, state)).unwrap_or_default(),
+        regions_on_ships: state.as_ref().map(|state| report_regions_on_ships(&head.backup, state, printer)).unwrap_or_default(),
     };
     printer.data(&summary, describe)?;
     if summary.missing_regions.is_empty() {
@@ -140,13 +171,13 @@ fn check_values(mut region: RegionState, name: &str, files: &Arc<dyn Files>, pat
     )))
 }
 
-fn state_machines_of(backup: &Backup, state: &ClusterState, path: &Path) -> Result<Vec<StateMachineSummary>, CliError> {
+fn state_machines_of(backup: &Backup, names: &BTreeMap<GroupId, String>, path: &Path) -> Result<Vec<StateMachineSummary>, CliError> {
     let mut summaries = Vec::new();
     for (group, snapshot) in backup.snapshots.iter().filter(|(group, _)| group.is_state_machine()) {
         let undecodable = |error| unusable(path, format!("a state machine cannot be decoded: {error}; use another backup"));
         let saved = SavedStateMachine::decode(snapshot).map_err(undecodable)?;
         summaries.push(StateMachineSummary {
-            name: state.regions().get(group).map(|region| region.name.to_string()),
+            name: names.get(group).cloned(),
             bytes: snapshot.len() as u64,
             position: saved.position,
             last_command: rfc3339(saved.time),
@@ -174,18 +205,28 @@ pub(super) fn missing_regions(backup: &Backup, state: &ClusterState) -> Vec<Stri
     missing.map(|region| region.name.to_string()).collect()
 }
 
-/// Names the regions that no backup can have, because they are on ships. Returns them.
+/// Names the regions that a backup of the cluster leaves out, because they are on ships. Returns them.
 pub(super) fn report_regions_on_ships(backup: &Backup, state: &ClusterState, printer: &Printer) -> Vec<String> {
     let on_ships = unsaved_regions(backup, state).filter(|region| state.ship_of_region(region).is_some());
     let names: Vec<String> = on_ships.map(|region| region.name.to_string()).collect();
     if !names.is_empty() {
         printer.note(&format!(
-            "the backup lacks the regions {}, whose voters are behind NAT. Save their keys on a host of their site, with \
-             `hivemind kv export --region NAME`; docs/reference/backups.md also covers their streams",
+            "the backup lacks the regions {}, whose voters are behind NAT. Save each while its link is up, with \
+             `hivemind backup FILE --region NAME`",
             names.join(", ")
         ));
     }
     names
+}
+
+/// Warns if the backup of a region may be behind. Returns the warning.
+pub(super) fn report_unconfirmed(region: &SavedRegion, printer: &Printer) -> Option<String> {
+    if region.is_confirmed {
+        return None;
+    }
+    let warning = format!("no majority of the region {} has confirmed this copy, so it lacks any writes that only other hosts have", region.name);
+    printer.note(&format!("warning: {warning}"));
+    Some(warning)
 }
 
 /// Names the records that a backup lacks because no voter could read them.
@@ -217,7 +258,7 @@ fn describe(summary: &BackupSummary) -> String {
     let BackupSummary { file, cluster, generation, created, voter, .. } = summary;
     let encrypted = if summary.encrypted { "encrypted" } else { "not encrypted" };
     let ca_key = if summary.has_ca_key { "with" } else { "without" };
-    let members = counted(summary.members, "member");
+    let content = summary.region.as_ref().map_or_else(|| counted(summary.members, "member"), |name| format!("only the region {name}"));
     let row = |stream: &StreamSummary| {
         vec![
             stream.region.clone(),
@@ -234,7 +275,7 @@ fn describe(summary: &BackupSummary) -> String {
     format!(
         "{file} is intact, and {encrypted}\n\
          {voter} created it at {created}, {ca_key} the CA key\n\
-         cluster {cluster}, generation {generation}, {members}\n\n{streams}{state_machines}"
+         cluster {cluster}, generation {generation}, {content}\n\n{streams}{state_machines}"
     )
 }
 

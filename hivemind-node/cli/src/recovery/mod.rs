@@ -13,5 +13,6 @@ mod offline_files;
 mod partial_backup;
 pub(crate) mod recover;
 pub(crate) mod region_copies;
+mod region_upload;
 pub(crate) mod restore;
 pub(crate) mod salvage;

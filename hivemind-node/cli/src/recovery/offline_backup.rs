@@ -75,7 +75,7 @@ pub(super) struct OfflineSource {
 
 impl OfflineSource {
     /// Reads the folders, and tells the user what the backup has and lacks.
-    pub(super) fn read(args: &OfflineArgs, options: BackupOptions, printer: &Printer) -> Result<Self, CliError> {
+    pub(super) fn read(args: &OfflineArgs, options: BackupOptions, region: Option<&RegionName>, printer: &Printer) -> Result<Self, CliError> {
         let choice = args.choice(options.copy)?;
         let progress = printer.progress("reading the data folder".to_owned());
         let folders = Folders::read(&args.data_dir)?;
@@ -89,7 +89,10 @@ impl OfflineSource {
         for path in folders.all.iter().flat_map(|folder| ["cache", "cache.spare"].map(|name| folder.path.join(name))) {
             offline.add_cache(path.display().to_string(), &read_cache(&path).unwrap_or_default());
         }
-        let assembled = offline.assemble(&(Arc::clone(&files) as _), &keys);
+        let assembled = match region {
+            Some(name) => offline.assemble_region(name, &(Arc::clone(&files) as _), &keys),
+            None => offline.assemble(&(Arc::clone(&files) as _), &keys),
+        };
         drop(progress);
         files.check_replacements()?;
 

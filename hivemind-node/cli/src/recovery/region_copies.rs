@@ -1,17 +1,23 @@
 //! The copies of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions in the plan of a recovery.
 
+use std::path::PathBuf;
+
+use clap::Args;
 use hivemind_api::model::{Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody};
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::RegionName;
 use http::Method;
 
+use super::backup_encryption::DecryptionArgs;
+use super::region_upload::RegionUpload;
 use crate::cluster::copy_progress::follow_new_voters;
 use crate::cluster::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_copy_id;
 
 const PATH: &str = "/api/v1/copies";
 
@@ -59,21 +65,38 @@ pub(crate) async fn delete(client: &ApiClient, id: &str, is_confirmed: bool, pri
     printer.result(&deleted, |copy| format!("deleted the copy {} on {}\n", copy.id, copy.host))
 }
 
-pub(crate) async fn recover(
-    client: &ApiClient,
-    name: &RegionName,
-    copy: Option<&str>,
-    is_confirmed: bool,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    if !is_confirmed {
+/// Arguments of `hivemind region recover`.
+#[derive(Clone, Debug, Args)]
+pub struct RecoverArgs {
+    /// Region
+    #[arg(value_parser = RegionName::new)]
+    name: RegionName,
+    /// Use this copy, as `hivemind region copies` shows it, even if another one is newer. Default: the newest
+    #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
+    copy: Option<String>,
+    /// Use this backup of the region or of the cluster. The rest of the cluster stays as it is
+    #[arg(long, value_name = "BACKUP", conflicts_with = "copy")]
+    from: Option<PathBuf>,
+    #[command(flatten)]
+    keys: DecryptionArgs,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Printer) -> Result<(), CliError> {
+    let name = &args.name;
+    let upload = args.from.as_deref().map(|path| RegionUpload::read(path, name, &args.keys, printer)).transpose()?;
+    if !args.yes && upload.is_none() {
         printer.note(&format!(
             "{name} continues with a copy of this host, without the changes that only other hosts have. These set their copies aside"
         ));
     }
-    confirm(is_confirmed, printer)?;
-    let body = RegionRecoveryBody { copy: copy.map(ToOwned::to_owned) };
-    let region: Region = client.post(&format!("/api/v1/regions/{name}/recover"), &body).await?;
+    confirm(args.yes, printer)?;
+    let region: Region = match upload {
+        Some(upload) => upload.restore(client).await?,
+        None => client.post(&format!("/api/v1/regions/{name}/recover"), &RegionRecoveryBody { copy: args.copy.clone() }).await?,
+    };
     printer.result(&region, |region| {
         if region.hosts.iter().all(|host| !host.voter) {
             return format!("the state machine {} continues with the copy of this host, when a host with its program joins\n", region.name);

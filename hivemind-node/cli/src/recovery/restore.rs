@@ -8,7 +8,7 @@ use clap::Args;
 use hivemind_api::rfc3339;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
-use hivemind_core::internal::is_recovered_with_cluster;
+use hivemind_core::internal::{RegionBackup, is_recovered_with_cluster};
 use hivemind_core::machine::DecodedBackup;
 use hivemind_core::role::RoleDescriptor;
 use hivemind_core::wire::region::RegionName;
@@ -104,6 +104,9 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     check_clock_is_set()?;
     let CheckedBackup { head, records, .. } = read_backup(&args.file, &args.keys, printer)?;
     let BackupFile { created, voter, trusted_cas, ca_key, backup } = head;
+    if let Some(name) = RegionBackup::only_region_of(&backup).map(|only| only.region.name) {
+        return Err(unusable(&args.file, format!("it has only one region; run `hivemind region recover {name} --from BACKUP`")));
+    }
     let has_state_machine = backup.snapshots.keys().any(|group| group.is_state_machine());
     let mut backup = backup.decode().map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();

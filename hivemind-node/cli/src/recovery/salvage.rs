@@ -10,12 +10,13 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::later::Entry;
 use hivemind_records::store::FileBacked as _;
-use hivemind_records::{GLOBAL, RegionState, StreamName};
+use hivemind_records::{RegionState, StreamName};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use super::backup_encryption::DecryptionArgs;
 use super::backup_reader::{CheckedBackup, read_backup, unusable};
+use super::backup_summary::Origin;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;
@@ -175,13 +176,12 @@ fn loss_table(losses: &Losses) -> String {
 /// The records that a backup has of a region.
 fn open_region(backup: CheckedBackup, path: &Path, cluster_id: &str, name: &RegionName) -> Result<RegionState, CliError> {
     let CheckedBackup { head, records, .. } = backup;
-    let decoded = head.backup.clone().decode().map_err(|error| unusable(path, error))?;
-    let state = decoded.cluster_state();
-    if state.cluster().to_string() != cluster_id {
+    let origin = Origin::of(&head.backup, path)?;
+    if origin.cluster.to_string() != cluster_id {
         return Err(unusable(path, "it is a backup of another cluster"));
     }
     // A recovery gives a region another group, so only the name identifies it. A deleted region of this name had lower revisions.
-    let group = if name.is_global() { Some(GLOBAL) } else { state.region(name).map(|(group, _)| group) };
+    let group = origin.names.iter().find(|(_, saved)| saved.as_str() == name.as_str()).map(|(group, _)| *group);
     let Some(mut region) = group.and_then(|group| head.backup.region(group)) else {
         return Err(unusable(path, format!("it does not have the region {name}; use another backup")));
     };

@@ -4,6 +4,9 @@
 //! Raft group. If the snapshots name files of records, these follow: see `scanner.rs`.
 
 pub(crate) mod offline;
+pub(crate) mod one_region;
+mod region_fetch;
+pub(crate) mod region_source;
 mod restored_voter;
 mod scanner;
 pub(crate) mod sealed_text;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_core::storage::{File, FileError, FileId, FileReader};
 
+use super::region_fetch::RegionFetch;
 use super::scanner::{FILE_PREFIX_BYTES, file_prefix};
 use crate::enroll::{RemoteFile, RemoteRegion};
 
@@ -27,6 +28,8 @@ impl FileSource {
 enum Reading {
     Own(Box<FileReader>),
     Remote(RemoteFile),
+    /// A whole backup that another member has created, with its head.
+    Fetched(Box<RegionFetch>),
 }
 
 /// Reads the next chunk of a file on another thread. `None` at its end.
@@ -48,8 +51,15 @@ impl BackupStream {
         BackupStream { head, files, reading: None }
     }
 
+    pub(super) fn fetched(fetch: RegionFetch) -> Self {
+        BackupStream { head: Bytes::new(), files: VecDeque::new(), reading: Some(Reading::Fetched(Box::new(fetch))) }
+    }
+
     /// The size of what follows the head, before the first chunk.
     pub fn file_bytes(&self) -> u64 {
+        if let Some(Reading::Fetched(fetch)) = &self.reading {
+            return fetch.size();
+        }
         self.files.iter().map(|file| file.id().bytes + FILE_PREFIX_BYTES as u64).sum()
     }
 
@@ -61,6 +71,7 @@ impl BackupStream {
         let next = match self.reading.take() {
             Some(Reading::Own(reader)) => read_chunk(reader).await?.map(|(chunk, reader)| (chunk, Reading::Own(reader))),
             Some(Reading::Remote(mut file)) => file.next_chunk().await?.map(|chunk| (chunk, Reading::Remote(file))),
+            Some(Reading::Fetched(mut fetch)) => fetch.next_piece().await?.map(|piece| (piece, Reading::Fetched(fetch))),
             None => None,
         };
         let (chunk, reading) = match next {

@@ -28,8 +28,9 @@ use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
 use hivemind_core::internal::{Source, SourceState, is_ready_to_stop, requested_verifications, unsaved_state_machines};
-use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
+use hivemind_core::machine::{Effect, HaltReason, InputAnswer, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
+use hivemind_core::storage::Files;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_supervisor::{TaskTracker, catch_panic, panic_text};
@@ -82,6 +83,7 @@ pub(crate) struct Driver {
     /// Boxed because it is large and each move would copy it on the stack.
     machine: Box<Machine>,
     clock: Clock,
+    record_files: Arc<dyn Files>,
     storage: Storage,
     measurements: Arc<Measurements>,
     workers: Arc<WorkerThreads>,
@@ -116,7 +118,8 @@ impl Driver {
         let node = startup.name.clone();
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
         let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
-        machine.use_record_files(storage.files_for_machine());
+        let record_files = storage.files_for_machine();
+        machine.use_record_files(Arc::clone(&record_files));
         let workers = Arc::new(WorkerThreads::new(storage.group_logs().as_ref(), errands.clone()));
         machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
@@ -126,6 +129,7 @@ impl Driver {
             node,
             machine,
             clock,
+            record_files,
             storage,
             measurements: Arc::default(),
             workers,
@@ -183,6 +187,10 @@ impl Driver {
 
     pub(crate) fn measurements(&self) -> Arc<Measurements> {
         Arc::clone(&self.measurements)
+    }
+
+    pub(crate) fn record_files(&self) -> Arc<dyn Files> {
+        Arc::clone(&self.record_files)
     }
 
     pub(crate) fn disk_budget(&self) -> DiskBudget {
@@ -436,7 +444,11 @@ impl DriverTask {
                 self.route_ages.add_history(sections, &self.machine, now);
             }
             match request {
-                AcceptedRequest::Input(input) => drop(self.machine.handle_input(input, now)),
+                AcceptedRequest::Input(input) => {
+                    if let Some(InputAnswer::Backup(message)) = self.machine.handle_input(input, now) {
+                        let _unread = self.outputs.backup_messages.send(message);
+                    }
+                }
                 AcceptedRequest::Ask { input, response } => drop(response.send(self.machine.handle_input(input, now))),
                 AcceptedRequest::Query(query) => query.answer(&mut self.machine),
             }

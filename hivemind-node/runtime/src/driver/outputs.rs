@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hivemind_core::context::Report;
 use hivemind_core::ids::{Index, Position};
+use hivemind_core::internal::BackupMessage;
 use hivemind_core::machine::{HaltReason, Machine, Status};
 use hivemind_core::role::{AnyDesiredState, RoleSpec, RoleStatus};
 use hivemind_core::runs::OutputRequest;
@@ -15,7 +16,7 @@ use hivemind_pki::Validity;
 use hivemind_transport::TransportStats;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{broadcast, mpsc, watch};
 
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
@@ -118,6 +119,7 @@ pub(crate) struct DriverOutputs {
     pub(crate) stopped: watch::Sender<Option<StopReason>>,
     pub(crate) events: AppliedEvents,
     pub(crate) reports: FeedSender<Arc<Report>>,
+    pub(crate) backup_messages: broadcast::Sender<BackupMessage>,
     /// The desired state of each role, in order of installation; `None` for a role without an `Apply`.
     pub(crate) desired: Vec<Option<watch::Sender<Option<AnyDesiredState>>>>,
     /// Takes orders and requests for output. Voters repeat those that do not fit.

@@ -98,6 +98,7 @@ fn prepare() -> (Fixture, DriverTask) {
         stopped: stopped_in,
         events: AppliedEvents::new(),
         reports: FeedSender::new(),
+        backup_messages: tokio::sync::broadcast::Sender::new(1),
         desired: Vec::new(),
         executor: tokio::sync::mpsc::channel(1).0,
     };

@@ -1,6 +1,7 @@
 //! The handle through which a program uses a running node.
 
 mod answered_inputs;
+pub(crate) mod backup_uploads;
 mod error;
 pub(crate) mod event_queue;
 mod group_calls;
@@ -21,6 +22,7 @@ use hivemind_client::{NodeSide as _, RegionClient};
 use hivemind_core::context::Report;
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
+use hivemind_core::internal::BackupMessage;
 use hivemind_core::machine::{Machine, MachineInput};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
@@ -39,7 +41,7 @@ use hivemind_sections::IntoSections;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_supervisor::{Supervisor, TaskOwner};
 use hivemind_transport::Transport;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
@@ -88,6 +90,9 @@ pub struct NodeHandle {
     pub(crate) recent_commit: recent_commit::RecentCommit,
     pub(crate) commands: watch::Sender<Commands>,
     pub(crate) tunnels: tunnels::Tunnels,
+    /// What other members send about the backups of regions.
+    pub(crate) backup_messages: broadcast::Sender<BackupMessage>,
+    pub(crate) backup_uploads: backup_uploads::BackupUploads,
     pub(crate) boot: Option<u64>,
     /// Whether the cluster knows of the last reboot of this machine.
     pub(crate) is_boot_reported: watch::Sender<bool>,

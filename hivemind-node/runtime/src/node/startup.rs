@@ -17,7 +17,7 @@ use hivemind_sections::catalog::ChangeRequest;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, Transport};
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::sleep;
 
 use super::address_monitor::AddressMonitor;
@@ -27,10 +27,12 @@ use super::seed_resolver::SeedResolver;
 use super::service_registration::unique_addresses;
 use super::transfer_monitor::report_stalls;
 use super::{Node, NodeHandle};
+use crate::backup::region_source::serve_voters;
 use crate::ca_key_store::CaKeyStore;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
 use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
 use crate::feed::FeedSender;
+use crate::handle::backup_uploads::BackupUploads;
 use crate::handle::event_queue::Queues;
 use crate::handle::recent_commit::RecentCommit;
 use crate::handle::shared_waits::SharedWaits;
@@ -47,6 +49,8 @@ use crate::seeds::Seed;
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
 const REQUEST_QUEUE: usize = 256;
+/// Messages about backups that may wait for their tasks. A voter asks again for those that do not fit.
+const BACKUP_QUEUE: usize = 32;
 
 /// The outer half of a role, and what it needs to start if that has failed.
 type OuterHalf = (Box<dyn AnyApply>, Option<LateStart>);
@@ -188,6 +192,7 @@ pub(super) fn spawn_node(
         stopped: stopped_in,
         events: AppliedEvents::new(),
         reports: FeedSender::new(),
+        backup_messages: broadcast::Sender::new(BACKUP_QUEUE),
         desired,
         executor,
     };
@@ -214,11 +219,14 @@ pub(super) fn spawn_node(
         shared_waits: SharedWaits::default(),
         commands: commands_in,
         tunnels: Tunnels::default(),
+        backup_messages: outputs.backup_messages.clone(),
+        backup_uploads: BackupUploads::new(driver.record_files()),
         boot: current_boot(),
         is_boot_reported: watch::Sender::new(false),
         regions_knowing_boot: watch::Sender::default(),
         recent_commit: RecentCommit::default(),
     };
+    tasks.supervise(&handle, "sends backups of regions", handle.clone(), |node| Box::pin(serve_voters(node)));
     tasks.supervise(&handle, "reports a reboot", (handle.clone(), folder.clone()), |(node, folder)| {
         Box::pin(report_reboot(node.clone(), folder.clone()))
     });

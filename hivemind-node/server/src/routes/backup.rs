@@ -29,12 +29,12 @@ use crate::response;
 use crate::response_budget::{MAX_RESERVATION, Reservation, SMALL_RESPONSE};
 
 /// Before the first byte, this voter and those of other regions read all files that have removed records.
-const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
+pub(super) const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
 
 /// The memory that a backup needs while its files are sent.
 const STREAM_BYTES: usize = 1 << 20;
 
-const BACKUP_TYPE: &str = "application/octet-stream";
+pub(super) const BACKUP_TYPE: &str = "application/octet-stream";
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::text("/api/v1/backup", "createBackup", "A file with the state of the cluster, for `hivemind restore`", BACKUP_TYPE)
@@ -87,6 +87,10 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let late = |_| ApiError::new(Unavailable, "the voters have not prepared the backup in time; check their disks, and run it again");
     let backup = created.map_err(late)?.map_err(|error| backup_error(&view, &error))?;
     tracing::info!(with_ca_key, "created a backup over HTTP");
+    Ok(respond_with(request, &view, backup))
+}
+
+pub(super) fn respond_with(request: &RequestContext, view: &View, backup: BackupStream) -> Response {
     let mut response = response::text(BACKUP_TYPE, backup.head.clone());
     if backup.file_bytes() > 0 {
         let (chunks, body) = mpsc::channel(1);
@@ -97,7 +101,7 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
         // Not supervised: it ends with the response, and the client notices missing bytes.
         request.app.tasks.spawn(async move { _ = sent.await });
     }
-    Ok(response::with_view_headers(&request.app, &view, response))
+    response::with_view_headers(&request.app, view, response)
 }
 
 fn backup_error(view: &View, error: &StartBackupError) -> ApiError {

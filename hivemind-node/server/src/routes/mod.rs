@@ -28,6 +28,7 @@ mod prometheus_targets;
 mod records;
 mod recovery;
 mod refusal_error;
+mod region_backups;
 mod region_leaders;
 mod region_recovery;
 mod regions;
@@ -84,6 +85,7 @@ static RESOURCES: &[&[Route]] = &[
     region_leaders::ROUTES,
     comparisons::ROUTES,
     region_recovery::ROUTES,
+    region_backups::ROUTES,
     regions::ROUTES,
     registry::applications::ROUTES,
     registry::leader::ROUTES,

@@ -10,6 +10,7 @@ use hivemind_core::internal::entry_panic;
 use hivemind_core::machine::HostCopies;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::enroll::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
@@ -97,9 +98,14 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
     let planned = handle.plan_region_recovery(name.clone(), copy, others).await;
     let command =
         planned.map_err(|_| stopped())?.map_err(|error| ApiError::new(ApiErrorKind::Conflict, format!("{error}; nothing was changed")))?;
+    continue_region(request, name, command).await
+}
+
+/// Proposes the plan of a recovery, and waits until the region runs.
+pub(super) async fn continue_region(request: &RequestContext, name: RegionName, command: ControlOperation) -> Result<Response, ApiError> {
     propose(request, command).await?;
     tracing::warn!(region = %name, "recovered a region from a copy of this host");
-    let started = handle.wait_for_view(|view| !is_about_to_start(&view.cluster_state, &name));
+    let started = request.app.handle.wait_for_view(|view| !is_about_to_start(&view.cluster_state, &name));
     let Ok(Some(view)) = timeout_at(request.deadline, started).await else {
         let detail =
             format!("the region {name} has not started on this host yet; see `hivemind region show {name}` and `hivemind problems`");
@@ -135,8 +141,26 @@ async fn own_copies(request: &RequestContext) -> Result<HostCopies, ApiError> {
 }
 
 async fn other_copies<'a>(request: &RequestContext, view: &'a View) -> Result<(Vec<HostCopies>, Vec<&'a MemberInfo>), ApiError> {
-    let state = &view.cluster_state;
-    let members = other_hosts(state, &request.app.handle.status().machine.name);
+    copies_of(request, &view.cluster_state, other_hosts(&view.cluster_state, &request.app.handle.status().machine.name)).await
+}
+
+/// The copies of the other voters of a region. They tell whether it works.
+pub(super) async fn copies_of_voters(
+    request: &RequestContext,
+    state: &ClusterState,
+    name: &RegionName,
+) -> Result<Vec<HostCopies>, ApiError> {
+    let Some((_, region)) = state.region(name) else { return Ok(Vec::new()) };
+    let mut members = other_hosts(state, &request.app.handle.status().machine.name);
+    members.retain(|member| region.has_member(member.node) || region.reported.contains(&member.node));
+    Ok(copies_of(request, state, members).await?.0)
+}
+
+async fn copies_of<'a>(
+    request: &RequestContext,
+    state: &ClusterState,
+    members: Vec<&'a MemberInfo>,
+) -> Result<(Vec<HostCopies>, Vec<&'a MemberInfo>), ApiError> {
     let addresses = members.iter().flat_map(|member| member.addresses.iter().copied());
     let identity = request.app.handle.identity();
     let hosts = ask_for_copies(Ok(&identity), addresses, state).await;

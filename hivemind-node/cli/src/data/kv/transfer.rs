@@ -152,8 +152,21 @@ impl Table {
     }
 
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+        match self.keys_with_flags().await {
+            // The last host of a ship cannot recover its region without the link, so this may be the only way to the keys.
+            Err(CliError::NoAnswer(_)) if self.client.is_for_created_region() => {
+                let local = Table { client: self.client.clone().with_local_reads(), name: self.name.clone() };
+                let resource = local.keys_with_flags().await?;
+                printer
+                    .note("warning: no majority of the voters answers; this is what one of them knows, and newer changes may be missing");
+                local.print_export(resource, prefix, printer).await
+            }
+            resource => self.print_export(resource?, prefix, printer).await,
+        }
+    }
+
+    async fn print_export(&self, resource: Route, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
-        let resource = self.keys_with_flags().await?;
         let prefix = self.checked_prefix(prefix, printer).await;
         // The marks are outside most prefixes, but belong to their keys.
         let protected = self.protected_paths(&prefix).await?;

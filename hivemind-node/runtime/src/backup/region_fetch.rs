@@ -1,0 +1,132 @@
+//! Fetches the backup of one region from a host, over the connections that the members have anyway.
+//!
+//! One piece is under way at a time. If it is overdue, it may be lost or only slow. So the voter asks for empty pieces until one arrives.
+//! Answers keep their order, so the piece has then arrived too, or is lost.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_core::ids::GroupId;
+use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer};
+use hivemind_core::machine::MachineInput;
+use hivemind_core::storage::FileError;
+use hivemind_records::internal::{Piece, PieceSize};
+use tokio::sync::broadcast;
+use tokio::time::{Instant, timeout};
+
+use crate::handle::NodeHandle;
+
+/// A transfer outlasts an outage of the link of this length.
+pub(super) const MAX_SILENCE: Duration = Duration::from_mins(8);
+/// After this time, an answer is overdue.
+const ANSWER_TIME: Duration = Duration::from_secs(8);
+
+/// Why a host sends no backup.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum FetchError {
+    Silent,
+    Failed,
+}
+
+pub(super) struct RegionFetch {
+    node: NodeHandle,
+    transfer: BackupTransfer,
+    messages: broadcast::Receiver<BackupMessage>,
+    piece_size: PieceSize,
+    received: u64,
+    size: u64,
+}
+
+impl RegionFetch {
+    /// Lets a host prepare the backup, and waits for that.
+    pub(super) async fn open(node: &NodeHandle, transfer: BackupTransfer, group: GroupId, saved: Vec<String>) -> Result<Self, FetchError> {
+        let messages = node.backup_messages.subscribe();
+        let mut fetch = RegionFetch { node: node.clone(), transfer, messages, piece_size: PieceSize::default(), received: 0, size: 0 };
+        fetch.send(BackupStep::Open { group, saved }).await;
+        timeout(ANSWER_TIME, fetch.answer()).await.map_err(|_| FetchError::Silent)?;
+        fetch.size = fetch.wait_for_host().await?.size;
+        Ok(fetch)
+    }
+
+    /// The size of the whole backup in bytes.
+    pub(super) fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// `None` at the end.
+    pub(super) async fn next_piece(&mut self) -> Result<Option<Bytes>, FileError> {
+        if self.received >= self.size {
+            return Ok(None);
+        }
+        let Ok(Ok(bytes)) = timeout(MAX_SILENCE, self.fetch_piece()).await else {
+            return Err(FileError::Failed("the host of the region has lost its link, has restarted, or cannot read its copy".to_owned()));
+        };
+        self.received += bytes.len() as u64;
+        if self.received == self.size {
+            self.send(BackupStep::Wanted { offset: self.size, max: 0 }).await;
+        }
+        Ok(Some(bytes))
+    }
+
+    async fn fetch_piece(&mut self) -> Result<Bytes, FetchError> {
+        loop {
+            let start = Instant::now();
+            let piece = match self.ask(self.piece_size.bytes()).await {
+                Ok(piece) => {
+                    self.piece_size.confirmed(piece.bytes.len() as u64, start.elapsed());
+                    piece
+                }
+                Err(FetchError::Silent) => {
+                    self.piece_size.failed();
+                    self.wait_for_host().await?
+                }
+                Err(error) => return Err(error),
+            };
+            if !piece.bytes.is_empty() {
+                return Ok(piece.bytes);
+            }
+        }
+    }
+
+    /// Returns an empty piece, or the overdue one.
+    async fn wait_for_host(&mut self) -> Result<Piece, FetchError> {
+        let start = Instant::now();
+        loop {
+            match self.ask(0).await {
+                Err(FetchError::Silent) if start.elapsed() < MAX_SILENCE && self.node.is_running() => {}
+                answer => return answer,
+            }
+        }
+    }
+
+    async fn ask(&mut self, max: u64) -> Result<Piece, FetchError> {
+        let offset = self.received;
+        self.send(BackupStep::Wanted { offset, max }).await;
+        let piece = async {
+            loop {
+                match self.answer().await {
+                    BackupStep::Piece(piece) if piece.offset == offset && (max == 0 || !piece.bytes.is_empty()) => return Ok(piece),
+                    BackupStep::Failed => return Err(FetchError::Failed),
+                    // It answers an earlier request.
+                    _ => {}
+                }
+            }
+        };
+        timeout(ANSWER_TIME, piece).await.unwrap_or(Err(FetchError::Silent))
+    }
+
+    async fn send(&self, step: BackupStep) {
+        self.node.send_input(MachineInput::SendBackup(BackupMessage { transfer: self.transfer, step })).await;
+    }
+
+    async fn answer(&mut self) -> BackupStep {
+        loop {
+            // The handle keeps the channel open, so an error only means that messages were missed.
+            if let Ok(message) = self.messages.recv().await
+                && message.transfer == self.transfer
+            {
+                return message.step;
+            }
+        }
+    }
+}
