@@ -12,8 +12,9 @@ from pathlib import Path
 from harness import wait_until
 from harness.nginx import Nginx
 from harness.report import Figure, Figures, caught, report
+from link_budget import LINK_ROWS
 from shop import WebServer, answering_site
-from topology import REGION, Company, Host, Site, addresses, in_parallel
+from topology import REGION, Company, Fleet, Host, Site, addresses, in_parallel
 
 Options = argparse.Namespace
 WEB = "web.service.hive"
@@ -196,27 +197,37 @@ ROWS: dict[str, Callable[[Company, Options], Figures]] = {
 }
 
 
-def all_figures(cluster: Company, options: Options) -> Figures:
+def company_figures(cluster: Company, rows: list[str], options: Options) -> Figures:
     Nginx(cluster.oslo.dns)
     cluster.start()
-    for row in options.only:
+    for row in rows:
         cluster.wait_until_connected()
         yield from caught(row, ROWS[row](cluster, options))
 
 
+def report_with_logs(cluster: Company, figures: Figures, options: Options) -> int:
+    status = report(figures)
+    if status and not options.keep:
+        cluster.print_logs()
+    return status
+
+
 def parse_options() -> Options:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
-    parser.add_argument("--only", choices=ROWS, nargs="+", default=list(ROWS), help="the rows to measure")
+    parser.add_argument("--only", choices=[*ROWS, *LINK_ROWS], nargs="+", default=[*ROWS, *LINK_ROWS], help="the rows to measure")
     parser.add_argument("--hosts", type=int, default=60, help="hosts of both data centres together, 6 to 400")
     parser.add_argument("--ship-hosts", type=int, default=3, help="hosts of each ship, 2 to 40")
     parser.add_argument("--outages", type=int, default=20, help="random outages before the loss of each site")
     parser.add_argument("--seed", type=int, default=1, help="chooses the outages")
     parser.add_argument("--events", type=int, default=10_000, help="events to queue")
     parser.add_argument("--idle-seconds", type=int, default=100, help="how long to count the bytes of idle ships")
+    parser.add_argument("--link-seconds", type=int, default=240, help="the same for the rows busy, limited, dead and refused")
     parser.add_argument("--short", action="store_true", help="for the system test: no long waits, and no limit is a time")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="a new folder that keeps the logs and data of the hosts")
     options = parser.parse_args()
-    if not (6 <= options.hosts <= 400 and 2 <= options.ship_hosts <= 40 and options.events > 0 and options.idle_seconds > 0):
+    if not (
+        6 <= options.hosts <= 400 and 2 <= options.ship_hosts <= 40 and min(options.events, options.idle_seconds, options.link_seconds) > 0
+    ):
         parser.error("a number is out of range; see --help")
     if options.keep and options.keep.exists():
         parser.error(f"{options.keep} exists; choose a new folder for --keep")
@@ -225,10 +236,15 @@ def parse_options() -> Options:
 
 def main() -> int:
     options = parse_options()
-    with Company(options.keep and options.keep.resolve(), options.hosts, options.ship_hosts) as cluster:
-        status = report(all_figures(cluster, options))
-        if status and not options.keep:
-            cluster.print_logs()
+    folder = options.keep and options.keep.resolve()
+    status = 0
+    if rows := [row for row in options.only if row in ROWS]:
+        with Company(folder, options.hosts, options.ship_hosts) as cluster:
+            status |= report_with_logs(cluster, company_figures(cluster, rows, options), options)
+    for row, measure in LINK_ROWS.items():
+        if row in options.only:
+            with Fleet(folder and folder / row) as fleet:
+                status |= report_with_logs(fleet, caught(row, measure(fleet, options.link_seconds)), options)
     return status
 
 

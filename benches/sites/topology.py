@@ -143,3 +143,24 @@ class Company(Cluster):
 
     def are_votes_spread(self) -> bool:
         return [sorted(host.site for host in group) for group in self.groups()] == [sorted(site.name for site in self.ashore)] * 3
+
+
+class Fleet(Company):
+    """A voter in each site ashore, and two ships. Each host of the first one is a DNS server, and has only the grants of the recipe."""
+
+    def __init__(self, folder: Path | None) -> None:
+        super().__init__(folder, hosts=4, ship_hosts=3)
+        self.ship = self.ships[0]
+        for host in self.ship.hosts:
+            host.roles = ["host", "dns_processor"]
+            host.grants = ["read global/registry/srv", f"write {host.site}/*", f"append global/readings/{host.site}"]
+
+    def start(self) -> None:
+        super().start()
+        self.voters = [site.hosts[0] for site in self.ashore]
+        # This creates the table of the registry, which the DNS servers then follow.
+        insist(lambda: self.founder.hivemind("lock", "report", "--", "true"))
+        self.wait_until_connected()
+
+    def queue(self, host: Host, text: str) -> None:
+        host.request("POST", "/api/v1/host/queue/readings", {"records": [{"subject": f"{host.site}.{host.name}", "text": text}]})

@@ -9,6 +9,7 @@ import socket
 import struct
 import threading
 import time
+from collections import Counter
 from dataclasses import dataclass
 
 from .network import Router
@@ -67,6 +68,8 @@ class Uplink(Link):
         self.set(shape)
         self.public_address = public_address
         self.is_cut = False
+        #: The bytes from and to each other address. It includes what the site sends while the link is cut.
+        self.bytes_by_peer: Counter[str] = Counter()
         with router.entered():
             self.tun = os.open("/dev/net/tun", os.O_RDWR)
             fcntl.ioctl(self.tun, TUNSETIFF, struct.pack("16sH22x", b"wan", TUN_FLAGS))
@@ -90,13 +93,17 @@ class Internet(threading.Thread):
     def receive(self, source: Uplink) -> None:
         packet = os.read(source.tun, 65536)
         is_ipv4 = packet[0] >> 4 == 4
-        if source.is_cut or not is_ipv4:
+        if not is_ipv4:
+            return
+        source.bytes_by_peer[socket.inet_ntoa(packet[16:20])] += len(packet)
+        if source.is_cut:
             return
         now = time.monotonic()
         due = source.up.arrival(len(packet), now)
         target = self.uplinks.get(packet[16:19])
         if due is None or target is None or target.is_cut:
             return
+        target.bytes_by_peer[socket.inet_ntoa(packet[12:16])] += len(packet)
         arrival = target.down.arrival(len(packet), now)
         if arrival is not None:
             heapq.heappush(self.queue, (due + arrival - now, target.tun, packet))

@@ -29,7 +29,8 @@ pub(super) struct Uptimes {
 impl Uptimes {
     /// `suspects` are the members with credible failure reports.
     pub(super) fn update(&mut self, state: &ClusterState, suspects: &BTreeSet<NodeId>, now: Time) {
-        let in_regions = state.hosts_of_regions().into_values().flatten().chain(state.regions().values().flat_map(|region| region.members()));
+        let in_regions =
+            state.hosts_of_regions().into_values().flatten().chain(state.regions().values().flat_map(|region| region.members()));
         let possible_voters: Vec<NodeId> = state.eligible().chain(in_regions).collect();
         let before = std::mem::take(&mut self.members);
         if possible_voters.iter().all(|node| state.site_of(*node).is_none()) {

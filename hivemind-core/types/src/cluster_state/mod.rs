@@ -447,7 +447,9 @@ impl ClusterState {
     pub fn missing_roles<'a>(&'a self, member: &'a MemberInfo) -> impl Iterator<Item = (&'a SectionKind, &'a SectionKind)> {
         let required = member.roles.iter().flat_map(|role| role.requires.iter().map(|required| (required, &role.name)));
         // A full table of lists says nothing about a role without a list.
-        required.filter(|(required, _)| self.has_room_for_list(&MemberList::Role(SectionKind::clone(required))) && self.performers(required).next().is_none())
+        required.filter(|(required, _)| {
+            self.has_room_for_list(&MemberList::Role(SectionKind::clone(required))) && self.performers(required).next().is_none()
+        })
     }
 
     /// Each region has a role. These get only half of the lists, or hosts would not find the subscribers that join a large fleet.

@@ -66,7 +66,8 @@ impl ClusterState {
     /// The [hosts](Self::hosts_of_region) of each region, with one pass over the members for all regions of records.
     #[doc(hidden)]
     pub fn hosts_of_regions(&self) -> BTreeMap<&RegionName, BTreeSet<NodeId>> {
-        let mut hosts: BTreeMap<&RegionName, BTreeSet<NodeId>> = self.record_regions().map(|(_, region)| (&region.name, BTreeSet::new())).collect();
+        let mut hosts: BTreeMap<&RegionName, BTreeSet<NodeId>> =
+            self.record_regions().map(|(_, region)| (&region.name, BTreeSet::new())).collect();
         if !hosts.is_empty() {
             let names: BTreeMap<_, _> = hosts.keys().map(|name| (name.role(), *name)).collect();
             for member in self.members.values() {

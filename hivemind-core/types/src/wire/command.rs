@@ -67,7 +67,9 @@ pub fn check_token(permissions: &NodePermissions, ttl: Duration, uses: u32) -> R
         return invalid(format!("a join token cannot live for {} s; choose 1 s to {} s", ttl.as_secs(), MAX_TOKEN_TTL.as_secs()));
     }
     if !permissions.is_within_limits() {
-        return invalid(format!("a join token permits at most {MAX_ROLES} regions and {MAX_ROLES} roles, with {MAX_ROLES} section kinds each"));
+        return invalid(format!(
+            "a join token permits at most {MAX_ROLES} regions and {MAX_ROLES} roles, with {MAX_ROLES} section kinds each"
+        ));
     }
     Ok(())
 }

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::BackupOptions;
-use hivemind_core::internal::RegionBackup;
 use hivemind_core::ids::{ClusterId, GroupId};
+use hivemind_core::internal::RegionBackup;
 use hivemind_core::machine::Backup;
 use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
@@ -230,6 +230,7 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
     note_safekeeping(args, saved.has_ca_key, encrypted, printer);
     match args.keep {
         Some(_) if has_losses => printer.note("all older backups stay until the salvage, because only they have the lost records"),
+        Some(_) if !saved.warnings.is_empty() => printer.note("all older backups stay, because this one may lack some of their writes"),
         Some(keep) => delete_older(path, keep, printer).map_err(|error| error.after("the new backup is complete"))?,
         None => {}
     }

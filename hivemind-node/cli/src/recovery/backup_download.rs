@@ -78,7 +78,9 @@ impl Download<'_> {
         let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
         let received = Arc::new(AtomicU64::new(0));
         let shown = Arc::clone(&received);
-        let _progress = ProgressLine::changing(move || format!("saved {} of {}", size_text::format(shown.load(Ordering::Relaxed)), size_text::format(total)));
+        let _progress = ProgressLine::changing(move || {
+            format!("saved {} of {}", size_text::format(shown.load(Ordering::Relaxed)), size_text::format(total))
+        });
         let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
         let purpose = if can_continue { " to continue it" } else { "" };
         let interrupted = |error: String| {

@@ -224,7 +224,8 @@ pub(super) fn report_unconfirmed(region: &SavedRegion, printer: &Printer) -> Opt
     if region.is_confirmed {
         return None;
     }
-    let warning = format!("no majority of the region {} has confirmed this copy, so it lacks any writes that only other hosts have", region.name);
+    let warning =
+        format!("no majority of the region {} has confirmed this copy, so it lacks any writes that only other hosts have", region.name);
     printer.note(&format!("warning: {warning}"));
     Some(warning)
 }

@@ -75,7 +75,12 @@ pub(super) struct OfflineSource {
 
 impl OfflineSource {
     /// Reads the folders, and tells the user what the backup has and lacks.
-    pub(super) fn read(args: &OfflineArgs, options: BackupOptions, region: Option<&RegionName>, printer: &Printer) -> Result<Self, CliError> {
+    pub(super) fn read(
+        args: &OfflineArgs,
+        options: BackupOptions,
+        region: Option<&RegionName>,
+        printer: &Printer,
+    ) -> Result<Self, CliError> {
         let choice = args.choice(options.copy)?;
         let progress = printer.progress("reading the data folder".to_owned());
         let folders = Folders::read(&args.data_dir)?;

@@ -51,7 +51,12 @@ pub enum RegionBackupError {
 ///
 /// # Errors
 /// [`RegionBackupError`].
-pub async fn start_region_backup(node: &NodeHandle, view: &View, group: GroupId, mut saved: Vec<String>) -> Result<BackupStream, RegionBackupError> {
+pub async fn start_region_backup(
+    node: &NodeHandle,
+    view: &View,
+    group: GroupId,
+    mut saved: Vec<String>,
+) -> Result<BackupStream, RegionBackupError> {
     let state = &view.cluster_state;
     let region = state.regions().get(&group).ok_or(RegionBackupError::NoCopy)?;
     if let Some(stream) = own_backup(node, group, &saved).await {
@@ -105,7 +110,11 @@ pub async fn add_to_upload(node: &NodeHandle, region: RegionName, piece: Piece) 
 ///
 /// # Errors
 /// [`RegionBackupError`].
-pub async fn plan_region_restore(node: &NodeHandle, name: &RegionName, others: Vec<HostCopies>) -> Result<ControlOperation, RegionBackupError> {
+pub async fn plan_region_restore(
+    node: &NodeHandle,
+    name: &RegionName,
+    others: Vec<HostCopies>,
+) -> Result<ControlOperation, RegionBackupError> {
     // These handles keep the files until the machine has a copy that names them.
     let parts = node.backup_uploads.take(name);
     let read = parts.clone();

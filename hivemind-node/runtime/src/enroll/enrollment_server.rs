@@ -26,8 +26,8 @@ use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_DETAILED_COPIES, MAX_VOTERS, channel_binding,
-    receive_request, send_message,
+    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_DETAILED_COPIES, MAX_VOTERS,
+    channel_binding, receive_request, send_message,
 };
 use super::tunnel::accept_tunnels;
 use crate::ca_key_store::CaKeyStore;
@@ -146,11 +146,14 @@ impl EnrollmentServer {
                 }
                 Err(_) => EnrollmentResponse::RetryLater,
             },
-            EnrollmentRequest::RegionCopies { known } => {
-                self.own_copies(&known, MAX_COPIES, &view, connection).await.map_or(EnrollmentResponse::RetryLater, EnrollmentResponse::RegionCopies)
-            }
+            EnrollmentRequest::RegionCopies { known } => self
+                .own_copies(&known, MAX_COPIES, &view, connection)
+                .await
+                .map_or(EnrollmentResponse::RetryLater, EnrollmentResponse::RegionCopies),
             EnrollmentRequest::DetailedCopies { known } => {
-                let Some(own) = self.own_copies(&known, MAX_DETAILED_COPIES, &view, connection).await else { return EnrollmentResponse::RetryLater };
+                let Some(own) = self.own_copies(&known, MAX_DETAILED_COPIES, &view, connection).await else {
+                    return EnrollmentResponse::RetryLater;
+                };
                 let details = own.copies.iter().map(CopyDetails::of).collect();
                 EnrollmentResponse::DetailedCopies(own, details)
             }

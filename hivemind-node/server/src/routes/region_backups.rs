@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::backup::{BACKUP_TIMEOUT, BACKUP_TYPE, respond_with};
-use super::region_recovery::{continue_region, other_copies};
+use super::region_recovery::{continue_region, copies_of_voters};
 use super::regions::{REGION_NAME, find, region_name};
 use crate::api_error::ApiError;
 use crate::operation::{Expert, Method, Operation, Route};
@@ -28,15 +28,23 @@ pub(super) const ROUTES: &[Route] = &[
         .problems(&[NotFound, BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum])
         .expert(Expert::Voter)
         .handled_by(|request| Box::pin(create_backup(request))),
-    Operation::change::<StoredBackupPiece>("/api/v1/regions/{region}/upload", "uploadRegionBackup", "Send a piece of a region's backup to this node")
-        .path_parameters(&[REGION_NAME])
-        .parameters(&[])
-        .batch_json::<BackupPiece>()
-        .handled_by(|request| Box::pin(upload(request))),
-    Operation::change::<Region>("/api/v1/regions/{region}/restore", "restoreRegion", "Continue a lost region with the backup that this node has received")
-        .path_parameters(&[REGION_NAME])
-        .parameters(&[])
-        .handled_by(|request| Box::pin(restore(request))),
+    Operation::change::<StoredBackupPiece>(
+        "/api/v1/regions/{region}/upload",
+        "uploadRegionBackup",
+        "Send a piece of a region's backup to this node",
+    )
+    .path_parameters(&[REGION_NAME])
+    .parameters(&[])
+    .batch_json::<BackupPiece>()
+    .handled_by(|request| Box::pin(upload(request))),
+    Operation::change::<Region>(
+        "/api/v1/regions/{region}/restore",
+        "restoreRegion",
+        "Continue a lost region with the backup that this node has received",
+    )
+    .path_parameters(&[REGION_NAME])
+    .parameters(&[])
+    .handled_by(|request| Box::pin(restore(request))),
 ];
 
 /// The body of a request for the backup of one region.
@@ -98,7 +106,7 @@ async fn upload(request: &RequestContext) -> Result<Response, ApiError> {
 async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
     let name = created_name(request)?;
     let view = request.view()?;
-    let (others, _silent) = other_copies(request, &view).await?;
+    let others = copies_of_voters(request, &view.cluster_state, &name).await?;
     let operation = plan_region_restore(&request.app.handle, &name, others).await.map_err(api_error)?;
     continue_region(request, name, operation).await
 }
