@@ -255,6 +255,31 @@ fn a_follower_that_lacks_deferred_entries_delays_no_election() {
     }
 }
 
+/// The time from the silence of the leader to the next write. `pauses` come before and after its last write.
+fn failover(writer: &str, pauses: [u64; 2], has_readers: bool) -> Duration {
+    let mut callers = Callers::new();
+    if has_readers {
+        for follower in FOLLOWERS {
+            callers.start_read(follower, DEFAULT_TABLE, false);
+        }
+    }
+    callers.net.run(Duration::from_millis(pauses[0]));
+    callers.write(writer, DEFAULT_TABLE);
+    callers.net.run(Duration::from_millis(pauses[1]));
+    callers.net.kill(LEADER);
+    callers.write(writer, DEFAULT_TABLE)
+}
+
+#[test]
+fn deferred_entries_do_not_prolong_the_wait_for_a_silent_leader() {
+    // Followers with readers get everything at once, as all did in version 0.1.2.
+    let [at_once, deferred] = [true, false].map(|has_readers| {
+        let cases = [[10, 1], [80, 55], [150, 55]].into_iter().flat_map(|pauses| FOLLOWERS.map(|writer| (writer, pauses)));
+        cases.map(|(writer, pauses)| failover(writer, pauses, has_readers)).collect::<Vec<_>>()
+    });
+    assert!(deferred.iter().sum::<Duration>() <= at_once.iter().sum::<Duration>() + ROUND * 2, "{deferred:?}, {at_once:?}");
+}
+
 #[test]
 fn a_leader_whose_port_is_closed_is_replaced_before_the_election_timeout() {
     for writer in FOLLOWERS {

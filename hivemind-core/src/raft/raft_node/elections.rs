@@ -57,14 +57,33 @@ impl<S: StateMachine> RaftNode<S> {
         raft.election_elapsed = timeout.max(raft.election_elapsed);
     }
 
-    /// The follower whose turn is first may lack entries that the leader has deferred. It cannot win then, so this one takes its turn.
+    /// The follower whose turn is first may lack deferred entries, or have heard the leader last before this one did. It does not get
+    /// this vote then, so this follower takes its turn.
     pub(super) fn note_candidate(&mut self, message: &Message) {
         match message.get_msg_type() {
             MessageType::MsgRequestPreVote if S::HAS_LARGE_STATE => {
-                self.is_ahead_of_candidate = !self.raft.raft.raft_log.is_up_to_date(message.index, message.log_term);
+                let raft = &self.raft.raft;
+                let had_earlier_turn = message.from < raft.id && message.from != raft.leader_id;
+                let is_too_early = had_earlier_turn && raft.election_elapsed < raft.election_timeout();
+                self.is_ahead_of_candidate = is_too_early || !raft.raft_log.is_up_to_date(message.index, message.log_term);
+                self.set_election_timeout();
+                let raft = &self.raft.raft;
+                let is_due = !self.is_leader() && raft.leader_id != 0 && raft.promotable() && raft.pass_election_timeout();
+                if self.is_ahead_of_candidate && is_due && !self.is_writing_log() {
+                    self.campaign();
+                    self.raft.raft.election_elapsed = 0;
+                }
             }
             MessageType::MsgAppend | MessageType::MsgHeartbeat => self.is_ahead_of_candidate = false,
             _ => {}
         }
+    }
+
+    /// How many ticks of the election timeout stay used up after a message. An append with only committed entries may have been deferred
+    /// for a tick, and that must not prolong the wait for a leader that fails next.
+    pub(super) fn age_in_ticks(&self, message: &Message) -> usize {
+        let is_append = message.get_msg_type() == MessageType::MsgAppend && message.from == self.raft.raft.leader_id;
+        let may_be_deferred = S::HAS_LARGE_STATE && is_append && message.commit >= message.index + message.entries.len() as u64;
+        if may_be_deferred { self.raft.raft.election_elapsed.min(1) } else { 0 }
     }
 }

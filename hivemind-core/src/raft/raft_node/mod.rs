@@ -121,7 +121,7 @@ pub(super) struct RaftNode<S> {
     /// The last seen role, leader and term. Election timeouts depend on the number of changes.
     last_role: (StateRole, u64, u64),
     role_changes: u64,
-    /// Whether a voter with a shorter log has asked for votes since the last message of a leader.
+    /// Whether this node has denied a voter its pre-vote since the last message of a leader.
     is_ahead_of_candidate: bool,
     /// The term at the start, and the number of ticks since. `None` after the first election, or contact with a leader.
     start: Option<(u64, u64)>,
@@ -395,8 +395,10 @@ impl<S: StateMachine> RaftNode<S> {
         let term = message.term;
         let earlier_messages = self.raft.raft.msgs.len();
         self.note_candidate(&message);
+        let age = self.age_in_ticks(&message);
         let stepped =
             flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
+        self.raft.raft.election_elapsed = age.max(self.raft.raft.election_elapsed);
         if let Some(last_sent) = last_sent {
             self.limit_acknowledgement(last_sent);
         }
