@@ -69,6 +69,7 @@ mod record_transfer;
 mod recovery;
 mod repair_counts;
 pub(crate) mod replay;
+mod response_time;
 mod rounds;
 mod slow_links;
 mod snapshot_job;

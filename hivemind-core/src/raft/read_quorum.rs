@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use super::response_time::ResponseTime;
 use crate::ids::{NodeId, ProposalId};
 use crate::time::Time;
 
@@ -28,17 +29,8 @@ pub(super) struct UnconfirmedRead {
 struct Follower {
     /// The last round that it has answered.
     answered: u64,
-    /// The round whose answer is being timed, and its start.
-    awaited: Option<(u64, Time)>,
-    /// How long the last timed answer took.
-    delay: Duration,
-}
-
-impl Follower {
-    /// It grows while the follower is silent, so a dead one delays only one round.
-    fn expected_delay(&self, now: Time) -> Duration {
-        self.awaited.map_or(self.delay, |(_, since)| self.delay.max(now.since(since)))
-    }
+    /// A slow follower is rarely asked, so one quick answer must be enough to choose it again.
+    delay: ResponseTime<1>,
 }
 
 /// It lasts for one term. Each `is_quorum` says whether these followers and the leader are a quorum.
@@ -88,7 +80,7 @@ impl ReadQuorum {
         if is_quorum(witness.as_slice()) {
             return Vec::new();
         }
-        let delay = |voter: NodeId| self.followers.get(&voter).map_or(Duration::ZERO, |follower| follower.expected_delay(now));
+        let delay = |voter: NodeId| self.followers.get(&voter).map_or(Duration::ZERO, |follower| follower.delay.expected(now));
         let mut chosen = voters.to_vec();
         chosen.sort_unstable_by_key(|voter| (Some(*voter) != witness, delay(*voter), *voter));
         let is_measurement = self.sent_rounds.is_multiple_of(ROUNDS_PER_MEASUREMENT);
@@ -107,7 +99,7 @@ impl ReadQuorum {
         self.sent_rounds += 1;
         self.followers.retain(|follower, _| voters.contains(follower));
         for voter in asked {
-            self.followers.entry(*voter).or_default().awaited.get_or_insert((self.last_round, now));
+            self.followers.entry(*voter).or_default().delay.on_sent(self.last_round, now);
         }
     }
 
@@ -118,9 +110,7 @@ impl ReadQuorum {
             return;
         }
         follower.answered = follower.answered.max(round);
-        if let Some((_, since)) = follower.awaited.take_if(|(awaited, _)| *awaited <= round) {
-            follower.delay = now.since(since);
-        }
+        follower.delay.on_answer(round, now);
     }
 
     pub(super) fn take_confirmed(&mut self, is_quorum: impl Fn(&[NodeId]) -> bool) -> Vec<UnconfirmedRead> {

@@ -22,6 +22,7 @@ use raft::{ProgressState, Raft, StateRole};
 
 use super::flow_control::{self, MAX_INFLIGHT};
 use super::raft_log::RaftLog;
+use super::response_time::ResponseTime;
 use crate::frame::BULK_BYTES;
 use crate::ids::NodeId;
 use crate::time::Time;
@@ -34,8 +35,6 @@ pub(super) const COMMIT_NOTICE: &[u8] = b"c";
 const SLOW_ROUND: Duration = Duration::from_millis(4);
 /// Delays that differ by less than this are noise.
 const JITTER: Duration = Duration::from_millis(1);
-/// A longer delay counts as this one, so that a few quick rounds outweigh one pause.
-const MAX_DELAY: Duration = Duration::from_millis(32);
 /// raft-rs counts deferred messages as sent, so they must not use up its limit.
 const MAX_DEFERRED_ENTRIES: usize = MAX_INFLIGHT / 2;
 /// With the next entries, they should still fit in a small frame.
@@ -53,10 +52,7 @@ struct Follower {
     /// It counts as having readers up to this entry. `None` until it has told the leader about them.
     read_through: Option<u64>,
     sent_commit: u64,
-    /// The entry whose acknowledgement is being timed, and when it left.
-    timed: Option<(u64, Time)>,
-    /// The moving average of these times.
-    delay: Duration,
+    delay: ResponseTime<4>,
 }
 
 impl Follower {
@@ -64,14 +60,9 @@ impl Follower {
         self.read_through.is_none_or(|through| last_index <= through)
     }
 
-    /// It grows while the follower is silent, so a dead one is not chosen again.
-    fn expected_delay(&self, now: Time) -> Duration {
-        self.timed.map_or(self.delay, |(_, since)| self.delay.max(now.since(since)))
-    }
-
     /// Rounds choose the lowest ones. A follower that gets the entries anyway costs nothing more, so only a much quicker one comes first.
     fn rank(&self, last_index: u64, now: Time) -> Duration {
-        let delay = self.expected_delay(now);
+        let delay = self.delay.expected(now);
         if self.needed_through >= last_index || self.has_readers(last_index) { delay } else { delay * 3 / 2 + JITTER }
     }
 
@@ -93,7 +84,7 @@ impl Follower {
         let mut append = self.deferred.take()?;
         self.sent_commit = append.commit;
         if let Some(last) = append.entries.last() {
-            self.timed.get_or_insert((last.index, now));
+            self.delay.on_sent(last.index, now);
         } else if is_replicating(raft, append.to) && matched(raft, append.to) >= append.index {
             // Any other empty append finds out whether entries or their acknowledgement were lost.
             append.context = Bytes::from_static(COMMIT_NOTICE);
@@ -190,9 +181,7 @@ impl Rounds {
             return rest;
         }
         for (id, follower) in &mut self.followers {
-            if let Some((_, since)) = follower.timed.take_if(|(index, _)| *index <= matched(raft, *id)) {
-                follower.delay = (follower.delay * 3 + now.since(since).min(MAX_DELAY)) / 4;
-            }
+            follower.delay.on_answer(matched(raft, *id), now);
         }
         self.open.take_if(|round| round.last_index <= raft.raft_log.committed);
         let is_late = self.open.take_if(|round| round.late_at <= now).is_some();
@@ -241,7 +230,7 @@ impl Rounds {
         let ready = self.followers.iter_mut().filter(|(id, _)| voters.contains(**id) && is_replicating(raft, **id));
         let mut chosen: Vec<&mut Follower> = ready.map(|(_, follower)| follower).collect();
         chosen.sort_by_key(|follower| follower.rank(last_index, now));
-        let delay = chosen.iter().take(needed).map(|follower| follower.expected_delay(now)).max();
+        let delay = chosen.iter().take(needed).map(|follower| follower.delay.expected(now)).max();
         if let Some(delay) = delay
             && delay < SLOW_ROUND
         {
