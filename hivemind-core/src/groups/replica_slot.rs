@@ -235,6 +235,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         if D::RUNS_PROGRAM {
             self.program.tick(group, &mut self.outputs, ctx);
             self.copy_problem = self.copy_problem.take().or_else(|| self.program.problem(group, name, ctx.now.time));
+        } else if self.copy_problem.is_none() {
+            self.copy_problem = group.hanging_snapshot(name, ctx.now.time);
         }
         // Their senders ask another voter.
         if group.has_diverged() && group.is_stalled() {

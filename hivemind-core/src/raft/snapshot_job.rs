@@ -132,10 +132,13 @@ impl SnapshotJobs {
         Some((result.ok(), running.plan))
     }
 
+    pub(super) fn is_overdue(&self, now: Time) -> bool {
+        self.running.as_ref().is_some_and(|running| now.since(running.result.started_at) >= MAX_DURATION)
+    }
+
     /// `title` names the state, and `bytes` is the size of its last snapshot.
     pub(super) fn problem(&self, title: &str, bytes: usize, limit: usize, now: Time) -> Option<String> {
-        let is_overdue = self.running.as_ref().is_some_and(|running| now.since(running.result.started_at) >= MAX_DURATION);
-        let failure = if is_overdue { Some("it does not end") } else { self.failure.as_deref() };
+        let failure = if self.is_overdue(now) { Some("it does not end") } else { self.failure.as_deref() };
         if let Some(failure) = failure {
             // A long problem is cut, so the message of a panic comes last.
             return Some(format!(

@@ -270,6 +270,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.snapshot_jobs.unstarted.take()
     }
 
+    /// Set if the snapshot of the region `name` does not end. Without a program, only the disk can be at fault.
+    pub(crate) fn hanging_snapshot(&self, name: &str, now: Time) -> Option<String> {
+        let problem = || {
+            format!("a snapshot of the region {name} does not end on this host, so its log grows; check the disk, and restart the daemon")
+        };
+        self.snapshot_jobs.is_overdue(now).then(problem)
+    }
+
     /// Set if the state of a program gets no snapshot, or is near its limit. `title` names it.
     pub(crate) fn snapshot_problem(&self, title: &str, now: Time) -> Option<String> {
         self.snapshot_jobs.problem(title, self.raft.state_bytes() - self.raft.entry_bytes(), S::MAX_SNAPSHOT_BYTES, now)

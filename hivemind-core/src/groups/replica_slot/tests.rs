@@ -110,3 +110,24 @@ fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards
     tick(&mut voters);
     assert_eq!(voters[0].0.status().position, Some(before.next()));
 }
+
+#[test]
+fn a_snapshot_that_does_not_end_is_a_problem_until_it_does() {
+    let mut voters = leader_and_follower();
+    let (follower, test) = &mut voters[1];
+    follower.group.as_mut().unwrap().request_snapshot();
+    follower.process(true, &mut test.ctx());
+    let job = follower.take_outputs().into_iter().find_map(|output| if let ReplicaOutput::Job(job) = output { Some(job) } else { None });
+    let mut has_problem_after = |minutes| {
+        for (_, test) in &mut voters {
+            test.now.time = test.now.time + Duration::from_mins(minutes);
+        }
+        tick(&mut voters);
+        tick(&mut voters);
+        voters[1].0.status().copy_problem.is_some()
+    };
+    assert!(!has_problem_after(4));
+    assert!(has_problem_after(1));
+    job.expect("a job encodes the snapshot")(&|_| ());
+    assert!(!has_problem_after(0));
+}
