@@ -71,6 +71,18 @@ async fn a_turn_of_a_session_costs_at_most_four_proposals() {
 }
 
 #[tokio::test]
+async fn a_session_that_waits_in_vain_writes_nothing() {
+    let cluster = Cluster::open_for_writes().await;
+    for (status, writes) in [(200, true), (412, false)] {
+        let session: Value = send_request(cluster.at, "POST", "/api/v1/sessions?ttl=1h", &[JSON], "").await.json();
+        let body = json!({ "steps": [{ "action": "acquire", "key": "a", "value": "1", "session": session["id"] }] }).to_string();
+        let before = proposals(cluster.at).await;
+        assert_eq!(send_request(cluster.at, "POST", "/api/v1/transactions?wait=10ms", &[JSON], &body).await.status, status);
+        assert_eq!(proposals(cluster.at).await > before, writes);
+    }
+}
+
+#[tokio::test]
 async fn a_wait_in_vain_writes_nothing_and_names_the_lease() {
     let cluster = Cluster::open_for_writes().await;
     let lease: Lease = acquire(cluster.at, "first", "1ms", &[]).await.json();

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use hivemind_client::internal::{FencedTransaction, Waiter, Wanted, has_lines};
+use hivemind_api::model::ApiErrorKind;
+use hivemind_client::internal::{FencedTransaction, Requests as _, Waiter, Wanted, has_lines, requests};
 use hivemind_client::later::{Condition, EntryQuery, Failure, Outcome, SessionId, Step, Transaction, Value};
-use hivemind_client::{ClientError, KeyClient, Revision, Subject, SubjectFilter};
+use hivemind_client::{ClientError, Consistency, KeyClient, Revision, Subject, SubjectFilter};
 use tokio::time::sleep;
 
 use super::{RegionAccess, Waiting, bad_path};
@@ -17,7 +18,10 @@ const DELAY_POLL: Duration = Duration::from_millis(500);
 pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fenced: &FencedTransaction) -> Result<Outcome, ApiError> {
     let transaction = &fenced.keys;
     let waiting = Waiting::start(region.request, async { true }).await?;
-    let mut outcome = run(region, keys, fenced).await?;
+    let mut outcome = match Box::pin(foreseen_refusal(region, keys, fenced)).await? {
+        Some(refusal) => refusal,
+        None => run(region, keys, fenced).await?,
+    };
     let mut place: Option<(&str, Waiter)> = None;
     while !region.request.options.wait.is_zero()
         && let Some((key, session)) = taken_key(transaction, &outcome)
@@ -56,6 +60,26 @@ pub(super) async fn transact(region: &RegionAccess<'_>, keys: &KeyClient<'_>, fe
         waiter.keep_place();
     }
     Ok(outcome)
+}
+
+/// The outcome of a first attempt that would find its key held. A read tells that, so a client that waits in vain writes nothing.
+async fn foreseen_refusal(
+    region: &RegionAccess<'_>,
+    keys: &KeyClient<'_>,
+    fenced: &FencedTransaction,
+) -> Result<Option<Outcome>, ApiError> {
+    let may_wait = !region.request.options.wait.is_zero() && fenced.keys.steps.iter().any(|(_, step)| matches!(step, Step::Acquire(..)));
+    // Only the log can repeat the answer for an `Idempotency-Key`, and the read checks no locks.
+    if !may_wait || region.client.retry().is_some() || fenced.has_locks() || !has_lines(&region.client) {
+        return Ok(None);
+    }
+    let trial = requests::ReadTransaction { transaction: Transaction { returns_keys: false, ..fenced.keys.clone() } };
+    match region.in_time(keys.read(trial, Consistency::Latest), ClientError::Unavailable).await {
+        // The end of a delay depends on the time of the log, which only a write advances.
+        Ok(outcome) if matches!(outcome.failures[..], [(_, Failure::Holder(_)), ..]) => Ok(Some(outcome)),
+        Err(error) if error.kind == ApiErrorKind::NoQuorum => Err(error),
+        _ => Ok(None),
+    }
 }
 
 async fn run(region: &RegionAccess<'_>, keys: &KeyClient<'_>, attempt: &FencedTransaction) -> Result<Outcome, ApiError> {
