@@ -121,6 +121,8 @@ def test_without_a_quorum_stale_reads_and_checks_go_on():
         host, (voter, *others, _) = cluster.add(), cluster.nodes
         session = until(lambda: host.put("session/create", {"TTL": "1h", "Checks": []}))["ID"]
         assert host.put(f"kv/held?acquire={session}", 1)
+        # The write may have needed only the other two voters.
+        assert voter.get("kv/held?consistent&raw") == 1
         for node in others:
             node.program.kill()
         until(lambda: host.api("status")["condition"]["degraded"])
