@@ -92,6 +92,7 @@ fn operations_are_linearizable_while_daemons_with_files_are_killed_and_cut_off()
         assert!(tester.is_consistent(), "no order explains the responses: {tester:#?}");
     }
     for host in &cluster.hosts {
-        assert!(fs::read_dir(host.path("data/records")).unwrap().count() > 1, "{} has files", host.name);
+        let has_files = || fs::read_dir(host.path("data/records")).unwrap().count() > 1;
+        until(|| format!("{} has files", host.name), || has_files().then_some(()));
     }
 }

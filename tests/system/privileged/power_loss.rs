@@ -71,7 +71,7 @@ fn the_only_voter_keeps_each_acknowledged_write_when_the_power_fails() {
     }
     let (_daemon, data) = boot(&host, &disk(WRITES.len()));
     assert!(forgotten > 0, "the disk has kept everything, so this test shows nothing");
-    assert!(fs::read_dir(data.join("records")).unwrap().count() > 1, "the region has files");
+    until(|| "the region has files".to_owned(), || (fs::read_dir(data.join("records")).unwrap().count() > 1).then_some(()));
     for key in acknowledged.into_inner().unwrap() {
         let get = || try_send(&data.join("hivemind.sock"), "GET", &format!("/api/v1/kv/{key}"), "").filter(|(status, _)| *status != 503);
         assert!(until(|| host.log(), get) == (200, value(&key)), "{key} was acknowledged\n{}", host.log());
