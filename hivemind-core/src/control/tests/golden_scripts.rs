@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::joint_changes::until_joint;
 use super::network::{Network, V1, raft, request, signed};
 use crate::control::ControlOutput;
 use crate::ids::NodeId;
@@ -166,6 +167,7 @@ impl Script {
                 let reporters = net.ids().into_iter().filter(|reporter| *reporter != suspect);
                 reporters.for_each(|reporter| net.report_failed(leader, reporter, suspect));
             }
+            ["report-failed", name, "until", "joint"] => until_joint(self.net(), node(name)),
             ["snapshot-entries", count] => self.net().settings.raft.snapshot_entries = count.parse().unwrap(),
             ["run", ms] => self.net().run(Duration::from_millis(ms.parse().unwrap())),
             ["join", name] => {

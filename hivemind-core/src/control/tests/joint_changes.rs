@@ -38,7 +38,7 @@ fn parts(net: &Network, node: NodeId) -> Vec<(NodeId, VotingStatus)> {
 }
 
 /// Waits until the leader has started a joint configuration.
-fn until_joint(net: &mut Network, removed: NodeId) {
+pub(super) fn until_joint(net: &mut Network, removed: NodeId) {
     for _ in 0..200 {
         report_failed_by_all(net, removed);
         for _ in 0..20 {
