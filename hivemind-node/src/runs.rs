@@ -29,7 +29,7 @@ pub use hivemind_core::{
     runs::{AllowRule, AllowRuleError},
     wire::{
         host_selector::{HostDescription, HostSelector, MethodDescription, SelectorError},
-        run::{End, MethodName, OutputSummary, Rollout, RunId, RunIdError, RunSpec, RunSpecError, TargetResult, TargetState},
+        run::{End, MethodName, OutputSummary, Rollout, RunFile, RunId, RunIdError, RunSpec, RunSpecError, TargetResult, TargetState},
         run_order::{KnownHost, OutputChunk, QuestionError},
     },
 };

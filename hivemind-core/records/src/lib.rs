@@ -69,6 +69,7 @@ pub mod internal {
     pub use crate::repair::digester::Digester;
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
     pub use crate::request::reply_parts::PageStart;
+    pub use crate::request::runs::FileRefusal;
     pub use crate::request::transaction::Fence;
     pub use crate::request::turns::{Ticket, Turn, Wanted};
     pub use crate::request::{

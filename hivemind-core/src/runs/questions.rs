@@ -25,7 +25,7 @@ use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::access::{EnrolledKey, PresentedSecret, Right};
 use crate::wire::codec;
-use crate::wire::host_selector::HostDescription;
+use crate::wire::host_selector::{HostDescription, SITE_LABEL};
 use crate::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 
 /// A question without an answer after this time has failed, if the link to the voter is fast.
@@ -188,7 +188,12 @@ pub(crate) fn answer_question(
         access.check(right, RUNS_STREAM).map_err(|error| QuestionError::Denied(error.to_string()))?;
         Ok(Some(match question {
             RunQuestion::Targets(selector) => {
-                let hosts = admitted_hosts(view, enrolled());
+                let mut hosts = admitted_hosts(view, enrolled());
+                for (name, host) in &mut hosts {
+                    // A token can fix the site of a host, so its own word does not count.
+                    host.labels.retain(|label| !label.starts_with(SITE_LABEL));
+                    host.labels.extend(view.site_of(name).map(|site| format!("{SITE_LABEL}{site}")));
+                }
                 let names = selector.select(&hosts.iter().map(|(name, host)| (name.clone(), host)).collect());
                 RunResponse::Targets { names: names.map_err(QuestionError::Selector)?, admitted: hosts.len() as u32 }
             }

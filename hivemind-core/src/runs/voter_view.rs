@@ -31,6 +31,14 @@ impl VoterView<'_> {
         self.cluster_state.member_by_name(host).map(|member| member.node).filter(|node| self.is_running(*node))
     }
 
+    /// The site of a member, or of a host that is down.
+    pub(super) fn site_of(&self, host: &NodeName) -> Option<&str> {
+        match self.cluster_state.member_by_name(host) {
+            Some(member) => member.site(),
+            None => self.cluster_state.absent_hosts().get(host)?.member.site(),
+        }
+    }
+
     pub(super) fn is_vacated(&self, host: &NodeName) -> bool {
         self.vacated.is_some_and(|vacated| vacated.names.contains_key(host))
     }

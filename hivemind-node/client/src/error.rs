@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
 use hivemind_records::access::AccessError;
-use hivemind_records::internal::{Refusal, released};
+use hivemind_records::internal::{FileRefusal, Refusal, released};
 use hivemind_records::{RegionError, RunError, StreamNameError, SubjectError};
 use thiserror::Error;
 
@@ -246,6 +246,8 @@ fn kind_of(refusal: &Refusal) -> ApiErrorKind {
         Refusal::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
         Refusal::TooLarge { .. } | Refusal::InvalidDeletion | Refusal::Empty => ApiErrorKind::BadBody,
         Refusal::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
+        Refusal::RunFile(FileRefusal::Gone) => ApiErrorKind::NotFound,
+        Refusal::RunFile(FileRefusal::NoRoom | FileRefusal::Incomplete) => ApiErrorKind::Conflict,
         Refusal::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
         Refusal::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
         Refusal::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,

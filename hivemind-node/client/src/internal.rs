@@ -14,3 +14,8 @@ pub use crate::pieces::cross;
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
 pub use crate::waiter::{Waiter, has_lines};
+
+/// A [`ClientError::Invalid`](crate::ClientError::Invalid).
+pub fn invalid_argument(reason: String) -> crate::ClientError {
+    crate::ClientError::invalid(reason)
+}

@@ -297,6 +297,11 @@ pub fn run(id: impl Display) -> Route {
     Route::new(format!("/api/v1/runs/{}", encoded(id)))
 }
 
+/// The upload of a file for a run.
+pub fn upload(id: u128) -> Route {
+    Route::new(format!("/api/v1/uploads/{id:032x}"))
+}
+
 /// Cancels a run.
 pub fn cancel_run(id: impl Display) -> Route {
     Route::new(format!("/api/v1/runs/{}/cancel", encoded(id)))

@@ -44,6 +44,8 @@ pub struct Call {
     pub domain: MethodName,
     /// The arguments that the sender has chosen.
     pub arguments: Vec<String>,
+    /// The file of the run, with a verified hash. It is deleted when the handler ends.
+    pub file: Option<PathBuf>,
     pub(crate) output: mpsc::Sender<Vec<u8>>,
 }
 

@@ -27,6 +27,8 @@ pub enum DiskUse {
     Syslog,
     /// The output of commands.
     RunOutput,
+    /// The files that runs send.
+    RunFiles,
     /// The file that the next start can delete.
     StartReserve,
     /// Queued events, while another caller has used up the queue.
@@ -58,7 +60,7 @@ enum Rank {
 impl DiskUse {
     fn rank(self) -> Rank {
         match self {
-            Self::Queue | Self::Syslog | Self::RunOutput | Self::StartReserve => Rank::Bulk,
+            Self::Queue | Self::Syslog | Self::RunOutput | Self::RunFiles | Self::StartReserve => Rank::Bulk,
             Self::QueueReserve | Self::RefusalReasons | Self::TableCopies | Self::Timeline => Rank::Preferred,
             Self::RegionLogs | Self::RecordFiles | Self::Cache | Self::QueueProgress => Rank::Essential,
         }

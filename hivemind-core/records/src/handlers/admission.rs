@@ -1,12 +1,13 @@
 //! What the leader checks before it appends a command: the rights of its sender, and the room in the region.
 
 use hivemind_types::wire::grants::Right;
+use hivemind_types::wire::run::RunFile;
 
 use super::room::Room;
 use super::stream_access::check_stream_access;
-use super::{audit, losses, protection, transaction};
+use super::{audit, losses, protection, run_parcels, transaction};
 use crate::file_jobs::FileJobs;
-use crate::model::{ConsumerScan, MAX_BODY_BYTES, PIECES_TABLE, Revision, SESSIONS_TABLE, StreamName};
+use crate::model::{ConsumerScan, MAX_BODY_BYTES, PIECES_TABLE, RUNS_STREAM, Revision, SESSIONS_TABLE, StreamName};
 use crate::request::access::{Access, AccessError};
 use crate::request::error::Fault;
 use crate::request::limits::{MAX_AUTHOR_BYTES, author_of_reader};
@@ -161,6 +162,17 @@ impl<'a> Admission<'a> {
             }
             // Runs have limits of their own, and may be needed to free a disk.
             Operation::Runs { command } => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
+            Operation::UploadRunFile { piece, .. } if !piece.is_valid(RunFile::MAX_BYTES) => Err(GroupOutcome::Invalid),
+            Operation::UploadRunFile { piece, .. } => {
+                access.check(Right::Write, RUNS_STREAM).map_err(denied)?;
+                run_parcels::check_room(self.data, &self.room, piece).map_err(denied)
+            }
+            Operation::DiscardRunFile { .. } => access.check(Right::Write, RUNS_STREAM).map_err(denied),
+            Operation::ReportReceived { host, .. } | Operation::KeepOutput { host, .. } if !access.is_member(|member| member.name == *host) => {
+                Err(GroupOutcome::Invalid)
+            }
+            Operation::KeepOutput { piece, .. } if !piece.is_valid(run_parcels::MAX_OUTPUT_PARCEL) => Err(GroupOutcome::Invalid),
+            Operation::ReportReceived { .. } | Operation::KeepOutput { .. } => self.room.check(Some(&parcels::TABLE)),
             Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
                 losses::check_salvage(streams, self.jobs, stream).map_err(denied)
             }

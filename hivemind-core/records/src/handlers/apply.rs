@@ -4,11 +4,11 @@ use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::run::RunId;
 
-use super::{losses, queued_writes, transaction};
+use super::{losses, queued_writes, run_parcels, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, Run, StreamConfig, StreamName};
 use crate::request::error::Fault;
-use crate::request::operations::{ConfirmDate, WriteQueuedPiece};
+use crate::request::operations::{ConfirmDate, KeepOutput, UploadRunFile, WriteQueuedPiece};
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Outcome;
 use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
@@ -124,12 +124,24 @@ impl Applier<'_> {
                     .change_consumer(stream, consumer, |stream, consumer| Ok(stream.extend(consumer, &reader, &revisions, now)?))?;
             }
             Operation::Runs { command } => {
+                run_parcels::check_file(self.data, &command)?;
                 let mut effects = RunEffects::default();
                 let sent = self.data.runs.apply(command, RunId(last.next().0), now, &mut effects)?;
                 self.record_runs(effects, now)?;
                 if let Some(id) = sent {
+                    run_parcels::claim_file(self.data, id, now)?;
                     return written(Revision(id.0), 1);
                 }
+            }
+            Operation::UploadRunFile { upload, piece } => {
+                let length = run_parcels::upload(self.data, upload, piece, now)?;
+                return Ok(wire::encode_result(Ok(Reply::to::<UploadRunFile>(&length))));
+            }
+            Operation::DiscardRunFile { upload } => run_parcels::discard(self.data, upload, now)?,
+            Operation::ReportReceived { id, host, bytes } => run_parcels::set_received(self.data, id, &host, bytes, now)?,
+            Operation::KeepOutput { id, host, piece } => {
+                let length = run_parcels::keep_output(self.data, id, &host, piece, now)?;
+                return Ok(wire::encode_result(Ok(Reply::to::<KeepOutput>(&length))));
             }
             Operation::RestoreLost { stream, entries } => {
                 let count = losses::restore(&mut self.data.streams, &stream, entries)?;
@@ -257,6 +269,7 @@ impl Applier<'_> {
             let run = self.data.runs.run(id).map(Run::summary);
             self.data.streams.note_effect(&run.map(|run| (run.id, run.expires, run.active, run.succeeded, run.failed, &run.cancellation)));
             self.data.streams.note_change(RegionTopic::Run(id));
+            run_parcels::release_file(self.data, id, now)?;
         }
         if effects.records.is_empty() {
             return Ok(());

@@ -15,6 +15,7 @@ pub(crate) mod queries;
 pub(crate) mod queued_writes;
 pub(crate) mod results;
 pub(crate) mod room;
+mod run_parcels;
 mod stream_access;
 mod transaction;
 pub(crate) mod upkeep;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
 
-use super::{audit, browse, entries, host_events, transaction};
+use super::{audit, browse, entries, host_events, run_parcels, transaction};
 use crate::model::instance_filter::InstanceFilter;
 use crate::model::{
     ConsumerScan, MAX_ANSWER_BYTES, PROTECTED, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision, StreamName, Subject,
@@ -14,7 +14,7 @@ use crate::model::{
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::KeyRights;
-use crate::request::queries::{BodyPiece, IsFetchUseful, QueueCredentials, StartPage};
+use crate::request::queries::{BodyPiece, IsFetchUseful, IsRunOpen, KeptOutput, ReadRunFile, ReceivedBytes, QueueCredentials, StartPage};
 use crate::request::reply_parts::PageStart;
 use crate::request::runs::RunQuery;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
@@ -287,6 +287,10 @@ impl<'a> Reader<'a> {
             &mut Query::FollowRun { id, after, wait } => {
                 return Ok(self.data.runs.answer(&RunQuery::Run { id, after, wait }, may_wait)?.map(Reply::Runs));
             }
+            Query::ReadRunFile { id, offset, max } => Reply::to::<ReadRunFile>(&run_parcels::read_file(self.data, *id, *offset, *max, access)?),
+            Query::IsRunOpen { id, hosts } => Reply::to::<IsRunOpen>(&run_parcels::is_open(self.data, *id, hosts, access)?),
+            Query::ReceivedBytes { id } => Reply::to::<ReceivedBytes>(&run_parcels::received(self.data, *id)?),
+            Query::KeptOutput { id, host } => Reply::to::<KeptOutput>(&run_parcels::kept_output(self.data, *id, host)?),
             Query::At { revision, query } => return self.answer_at(query, false, Some(*revision)),
             Query::ListEntries { query } => {
                 let page = entries::read_page(self.streams, query, access)?;

@@ -146,6 +146,11 @@ impl Run {
         self.open.iter().filter_map(|name| Some((name, &self.targets.get(name)?.state)))
     }
 
+    /// Whether a host is a target, and has not ended.
+    pub(crate) fn is_open_for(&self, host: &NodeName) -> bool {
+        self.open.contains(host)
+    }
+
     /// How many further targets may take the command now.
     pub fn free_slots(&self) -> u32 {
         match self.summary.spec().at_once {

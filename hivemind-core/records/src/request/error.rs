@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::AccessError;
-use super::runs::RunError;
+use super::runs::{FileRefusal, RunError};
 use crate::model::{Revision, SessionId, StreamName, Subject, SubjectError, SubjectFilter};
 use crate::storage::{FileError, ReadError};
 
@@ -100,6 +100,9 @@ pub enum Refusal {
     /// The sender may not do this, and no single grant would change that.
     #[error("not permitted: {0}")]
     Forbidden(#[from] Prohibition),
+    /// The file of a run is missing, or has no room.
+    #[error(transparent)]
+    RunFile(#[from] FileRefusal),
     /// Stands for a refusal of a later release.
     #[cfg(test)]
     #[error("newer")]

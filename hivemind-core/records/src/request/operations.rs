@@ -7,6 +7,7 @@ use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Right;
+use hivemind_types::wire::run::RunId;
 use smallvec::SmallVec;
 use smol_str::SmolStr;
 
@@ -14,7 +15,7 @@ use self::OperationRetry::{Again, AtMostOnce, Idempotent, WhileLossesChange};
 use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
-use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, PIECES, QUEUE_CREDENTIALS, QUEUES, ROLLOUTS, Rules, SESSIONS, VERSIONS};
+use super::features::{CLOCK_JUMPS, FENCES, NONE, PACED, PIECES, QUEUE_CREDENTIALS, QUEUES, Rules, SESSIONS, VERSIONS};
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
@@ -142,7 +143,27 @@ requests! {
 
     /// Changes the runs. If it sends one, the revision in the reply is its id.
     Runs { command: RunCommand } -> Option<Written> {
-        wire: released, features: if command.sends_rollout() { ROLLOUTS } else { NONE }, right: OwnRules, retry: AtMostOnce
+        wire: released, features: command.features(), right: OwnRules, retry: AtMostOnce
+    }
+
+    /// Adds a piece to the file for a run. `upload` is a random number. The reply is the length that the region has.
+    UploadRunFile { upload: u128, piece: Piece } -> u64 {
+        wire: 30, features: PIECES, right: OwnRules, retry: Idempotent
+    }
+
+    /// Removes an upload, unless an open run has it.
+    DiscardRunFile { upload: u128 } -> () {
+        wire: 31, features: PIECES, right: OwnRules, retry: Idempotent
+    }
+
+    /// Notes how much of the file of a run a target has.
+    ReportReceived { id: RunId, host: NodeName, bytes: u64 } -> () {
+        wire: 32, features: PIECES, right: OwnRules, retry: Idempotent
+    }
+
+    /// Adds a piece to the end of a target's output. The reply is the length that the region has.
+    KeepOutput { id: RunId, host: NodeName, piece: Piece } -> u64 {
+        wire: 33, features: PIECES, right: OwnRules, retry: Idempotent
     }
 
     /// Takes lost records from a backup, and ignores others. The reply counts them.

@@ -7,6 +7,8 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES};
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunId;
+use hivemind_types::wire::run_order::OutputChunk;
+use hivemind_types::ids::NodeName;
 
 use self::QueryRetry::{Never, WithQuorum};
 use super::browse::{ChangeQuery, Changes, Folder};
@@ -158,6 +160,26 @@ requests! {
     /// The changes of a run after an earlier reply. It can `wait` for one.
     FollowRun { id: RunId, after: u64, wait: bool } -> Box<RunChanges> {
         wire: released, features: NONE, right: On(&RUNS, Right::Read), retry: WithQuorum
+    }
+
+    /// Up to `max` bytes of the file of a run. Its open targets need no grant.
+    ReadRunFile { id: RunId, offset: u64, max: u64 } -> Bytes {
+        wire: 30, features: PIECES, right: OwnRules, retry: WithQuorum
+    }
+
+    /// Whether one of these hosts has not ended a run. Its targets need no grant.
+    IsRunOpen { id: RunId, hosts: Vec<NodeName> } -> bool {
+        wire: 31, features: PIECES, right: OwnRules, retry: WithQuorum
+    }
+
+    /// How many bytes of the file of a run its open targets have reported.
+    ReceivedBytes { id: RunId } -> Vec<(NodeName, u64)> {
+        wire: 32, features: PIECES, right: On(&RUNS, Right::Read), retry: WithQuorum
+    }
+
+    /// The end of a target's output, if the region keeps it.
+    KeptOutput { id: RunId, host: NodeName } -> Option<OutputChunk> {
+        wire: 33, features: PIECES, right: On(&RUNS, Right::Write), retry: WithQuorum
     }
 
     /// The records that no voter can read, in the streams that the sender may read.

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::{Access, AccessError};
+use super::features::{NONE, ROLLOUTS, PIECES};
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.
@@ -121,9 +122,29 @@ pub enum RunError {
     ReservedStream,
 }
 
+/// Why a request about the file of a run was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+#[allow(missing_docs, reason = "the messages explain the variants")]
+pub enum FileRefusal {
+    #[error("the voters have no room for the file; free space on their disks or in the region global, or cancel other runs with files")]
+    NoRoom,
+    #[error("the voters do not have the whole file, because they delete an upload that stalls for ten minutes; send it again")]
+    Incomplete,
+    #[error("the voters have no file of this run; they delete a file when its run ends")]
+    Gone,
+}
+
 impl RunCommand {
-    pub(crate) fn sends_rollout(&self) -> bool {
-        matches!(self, RunCommand::Send { run, .. } if run.request.spec.rollout.is_some())
+    pub(crate) fn features(&self) -> &'static [&'static str] {
+        let RunCommand::Send { run, .. } = self else { return NONE };
+        let spec = &run.request.spec;
+        if spec.file.is_some() || spec.keeps_output {
+            PIECES
+        } else if spec.rollout.is_some() {
+            ROLLOUTS
+        } else {
+            NONE
+        }
     }
 
     /// Checks the grants of the sender. Returns whether it is who the command says.

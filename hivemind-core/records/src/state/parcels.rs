@@ -87,14 +87,6 @@ pub(crate) fn remove(streams: &mut Streams, folder: &str, now: Timestamp) -> Res
     if deletions.is_empty() { Ok(()) } else { write(streams, deletions, now) }
 }
 
-/// The whole names of the parcels below a folder.
-pub(crate) fn names(streams: &StreamMap, folder: &str) -> Result<Vec<String>, Fault> {
-    let pieces = pieces_in(streams, folder)?;
-    let mut names: Vec<&str> = pieces.iter().filter_map(|(key, _)| key.as_str().rsplit_once('/')).map(|(name, _)| name).collect();
-    names.dedup();
-    Ok(names.into_iter().map(str::to_owned).collect())
-}
-
 fn pieces_in(streams: &StreamMap, folder: &str) -> Result<Vec<(Subject, Revision)>, Fault> {
     let Some(table) = streams.get(&TABLE) else { return Ok(Vec::new()) };
     Ok(table.newest_after(&format!("{folder}/"), None).collect::<Result<Vec<_>, _>>()?)

@@ -20,8 +20,17 @@ struct Sent<'a> {
     /// The service of a rollout.
     #[serde(skip_serializing_if = "Option::is_none")]
     rollout: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<SentFile<'a>>,
     target_count: u32,
     targets: Vec<&'a str>,
+}
+
+#[derive(Serialize)]
+struct SentFile<'a> {
+    name: &'a str,
+    bytes: u64,
+    sha256: String,
 }
 
 #[derive(Serialize)]
@@ -50,6 +59,7 @@ pub(crate) fn sent(run: &Run) -> NewRecord {
         folder: spec.folder.as_deref(),
         variables: spec.environment.iter().map(|(name, _)| name.as_str()).collect(),
         rollout: spec.rollout.as_ref().map(|rollout| rollout.service.as_str()),
+        file: spec.file.as_ref().map(|file| SentFile { name: file.name(), bytes: file.bytes(), sha256: file.hash().to_string() }),
         target_count: summary.targets,
         targets: run.targets().keys().take(MAX_NAMED_TARGETS).map(NodeName::as_str).collect(),
     };

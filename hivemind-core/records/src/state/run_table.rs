@@ -9,7 +9,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::MAX_ENROLLED;
 use hivemind_types::wire::host_selector::HostDescription;
 use hivemind_types::wire::imbl_serde;
-use hivemind_types::wire::run::{MAX_TARGETS, RunId, RunReport, TargetState};
+use hivemind_types::wire::run::{MAX_TARGETS, RunId, RunReport, SignedRun, TargetState};
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
@@ -54,6 +54,10 @@ pub struct RunTable {
     version: u64,
 }
 
+fn digest_of(run: &SignedRun) -> Digest256 {
+    hash(&[&run.signer.0, &run.request.digest().0])
+}
+
 impl RunTable {
     pub(crate) fn new() -> Self {
         RunTable {
@@ -69,6 +73,11 @@ impl RunTable {
     /// The run with this id.
     pub fn run(&self, id: RunId) -> Option<&Run> {
         self.runs.get(&id)
+    }
+
+    /// The id of a run that was sent before.
+    pub(crate) fn id_of(&self, run: &SignedRun) -> Option<RunId> {
+        self.ids.get(&digest_of(run)).copied()
     }
 
     /// All runs, the oldest first.
@@ -122,7 +131,7 @@ impl RunTable {
                 if !(1..=MAX_TARGETS).contains(&targets.len()) {
                     return Err(RunError::Targets);
                 }
-                let digest = hash(&[&run.signer.0, &run.request.digest().0]);
+                let digest = digest_of(&run);
                 if self.ids.get(&digest).is_none() {
                     self.add(Run::new(next, run, targets, (author, credential), now), effects)?;
                     self.ids.insert(digest, next);

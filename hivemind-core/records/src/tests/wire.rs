@@ -130,7 +130,7 @@ fn no_invalid_key_passes_for_lost_records_or_a_denial() {
 #[test]
 fn only_a_newer_refusal_travels_as_itself() {
     for refusal in samples::<Refusal>() {
-        let is_newer = matches!(refusal, Refusal::Newer(_));
+        let is_newer = matches!(refusal, Refusal::RunFile(_) | Refusal::Newer(_));
         let own_bytes = codec::encode(&(221_u8, &refusal));
         assert_eq!(wire::encode_result(Err(refusal.clone())) == own_bytes, is_newer, "{refusal:?}");
         assert_eq!(wire::decode_result(&own_bytes), is_newer.then_some(Err(refusal)));

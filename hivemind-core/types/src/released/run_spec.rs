@@ -1,14 +1,17 @@
 //! The encoding of a [`RunSpec`], which has the fields of 0.1.2.
 //!
-//! Signatures, snapshots and messages contain these bytes without a length or a variant, so they cannot get another field. A rollout is
-//! the first entry of the environment, under a name that no variable can have. So the signature covers it, and an older host or root
-//! service refuses the command instead of running it without the drain.
+//! Signatures, snapshots and messages contain these bytes without a length or a variant, so they cannot get another field. The later
+//! fields are the first entries of the environment, under names that no variable can have. So the signature covers them, and an older
+//! host or root service refuses the command instead of running it without its drain or its file.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::wire::run::{MethodName, Rollout, RunSpec};
+use crate::ids::Digest256;
+use crate::wire::run::{MethodName, Rollout, RunFile, RunSpec};
 
 const ROLLOUT: &str = "@rollout";
+const FILE: &str = "@file";
+const KEEP_OUTPUT: &str = "@keep-output";
 
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "RunSpec", rename = "RunSpec")]
@@ -30,30 +33,60 @@ struct Layout {
     retries: u8,
     #[serde(skip)]
     rollout: Option<Rollout>,
+    #[serde(skip)]
+    file: Option<RunFile>,
+    #[serde(skip)]
+    keeps_output: bool,
 }
 
 impl Serialize for RunSpec {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let Some(rollout) = &self.rollout else { return Layout::serialize(self, to) };
-        let mut spec = self.clone();
-        spec.environment.insert(0, (ROLLOUT.to_owned(), format_rollout(rollout)));
-        Layout::serialize(&spec, to)
+        let later_fields = [
+            (ROLLOUT, self.rollout.as_ref().map(format_rollout)),
+            (FILE, self.file.as_ref().map(format_file)),
+            (KEEP_OUTPUT, self.keeps_output.then(String::new)),
+        ];
+        let mut environment: Vec<_> = later_fields.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect();
+        if environment.is_empty() {
+            return Layout::serialize(self, to);
+        }
+        environment.extend_from_slice(&self.environment);
+        Layout::serialize(&RunSpec { environment, ..self.clone() }, to)
     }
 }
 
 impl<'de> Deserialize<'de> for RunSpec {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let mut spec = Layout::deserialize(from)?;
-        // An entry that this version cannot read stays an invalid variable.
-        if let Some((name, text)) = spec.environment.first()
-            && name == ROLLOUT
-            && let Some(rollout) = parse_rollout(text)
-        {
-            spec.rollout = Some(rollout);
-            spec.environment.remove(0);
-        }
+        spec.rollout = take_field(&mut spec.environment, ROLLOUT, parse_rollout);
+        spec.file = take_field(&mut spec.environment, FILE, parse_file);
+        spec.keeps_output = take_field(&mut spec.environment, KEEP_OUTPUT, |text| text.is_empty().then_some(())).is_some();
         Ok(spec)
     }
+}
+
+/// Removes the first entry if it has this name. An entry that this version cannot read stays an invalid variable.
+fn take_field<T>(environment: &mut Vec<(String, String)>, name: &str, parse: fn(&str) -> Option<T>) -> Option<T> {
+    let (_, text) = environment.first().filter(|(first, _)| first == name)?;
+    let field = parse(text)?;
+    environment.remove(0);
+    Some(field)
+}
+
+fn format_file(file: &RunFile) -> String {
+    format!("{:x} {} {} {}", file.upload(), file.bytes(), file.hash(), file.name())
+}
+
+fn parse_file(text: &str) -> Option<RunFile> {
+    let mut words = text.splitn(4, ' ');
+    let upload = u128::from_str_radix(words.next()?, 16).ok()?;
+    let bytes = words.next()?.parse().ok()?;
+    let digits = words.next()?;
+    let mut hash = Digest256::default();
+    for (at, byte) in hash.0.iter_mut().enumerate() {
+        *byte = u8::from_str_radix(digits.get(2 * at..2 * at + 2)?, 16).ok()?;
+    }
+    RunFile::new(upload, words.next()?, bytes, hash).ok()
 }
 
 fn format_rollout(rollout: &Rollout) -> String {
@@ -90,5 +123,26 @@ mod tests {
         assert_eq!(codec::encode(&as_released), bytes);
         assert_eq!(as_released.check(), Err(RunSpecError::Environment));
         Format::new("rollout", 1_u8).with_bytes("spec", bytes).assert_unchanged();
+    }
+
+    #[test]
+    fn the_encoding_of_a_file_has_its_hash_and_fits_the_other_options() {
+        let mut spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
+        spec.file = Some(RunFile::new(7, "a b.deb", RunFile::MAX_BYTES, Digest256([0xa1; 32])).unwrap());
+        spec.keeps_output = true;
+        spec.environment.push(("A".to_owned(), "1".to_owned()));
+        let bytes = codec::encode(&spec);
+        assert_eq!(codec::decode::<RunSpec, 4096>(&bytes).unwrap(), spec);
+        Format::new("run-file", 1_u8).with_bytes("spec", bytes).assert_unchanged();
+    }
+
+    #[test]
+    fn a_file_that_is_too_large_or_names_a_path_makes_the_command_invalid() {
+        for (bytes, name) in [(RunFile::MAX_BYTES + 1, "a"), (1, "../a"), (1, ".."), (1, ""), (1, "a\u{1b}")] {
+            let mut spec = RunSpec::program(["true"]);
+            spec.environment.push((FILE.to_owned(), format!("7 {bytes} {} {name}", Digest256::default())));
+            let received = codec::decode::<RunSpec, 4096>(&codec::encode(&spec)).unwrap();
+            assert_eq!(received.check(), Err(RunSpecError::Environment), "{name}");
+        }
     }
 }

@@ -19,6 +19,8 @@ pub const BUILT_IN_LABEL: char = '@';
 pub const VERSION_LABEL: &str = "@version=";
 /// The start of the label with the zone in which a DNS server has the names of the cluster.
 pub const DNS_ZONE_LABEL: &str = "@dns-zone=";
+/// The start of the label that selects a site. The voters set it. If a selector has several, a host needs only one of them.
+pub const SITE_LABEL: &str = "@site=";
 
 /// What a host last said about itself. The cluster keeps it while the host is off.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +81,7 @@ pub enum SelectorError {
     /// One condition matches no host. It may have a typing error.
     #[error("no admitted host has the {kind} `{value}`; `hivemind runs hosts` lists the hosts")]
     Unknown {
-        /// `name`, `role`, `service` or `label`.
+        /// `name`, `role`, `service`, `site` or `label`.
         kind: String,
         /// What no host has.
         value: String,
@@ -126,13 +128,17 @@ impl HostSelector {
         patterns.iter().try_for_each(|pattern| require("name", pattern, hosts.keys().any(|name| matches(pattern, name.as_str()))))?;
         self.roles.iter().try_for_each(|role| require("role", role, hosts.values().any(|host| host.roles.contains(role))))?;
         self.services.iter().try_for_each(|name| require("service", name, hosts.values().any(|host| host.services.contains(name))))?;
-        self.labels.iter().try_for_each(|label| require("label", label, hosts.values().any(|host| host.labels.contains(label))))?;
+        for label in &self.labels {
+            let (kind, value) = label.strip_prefix(SITE_LABEL).map_or(("label", label.as_str()), |site| ("site", site));
+            require(kind, value, hosts.values().any(|host| host.labels.contains(label)))?;
+        }
+        let (sites, labels): (Vec<String>, Vec<String>) = self.labels.iter().cloned().partition(|label| label.starts_with(SITE_LABEL));
         let has_one = |wanted: &[String], found: &BTreeSet<String>| wanted.is_empty() || wanted.iter().any(|one| found.contains(one));
         let is_selected = |name: &str, host: &HostDescription| {
             (self.names.is_empty() || exact.contains(name) || patterns.iter().any(|pattern| matches(pattern, name)))
                 && has_one(&self.roles, &host.roles)
                 && has_one(&self.services, &host.services)
-                && self.labels.iter().all(|label| host.labels.contains(label))
+                && has_one(&sites, &host.labels) && labels.iter().all(|label| host.labels.contains(label))
         };
         let selected: Vec<NodeName> =
             hosts.iter().filter(|(name, host)| is_selected(name.as_str(), host)).map(|(name, _)| name.clone()).collect();
@@ -174,7 +180,7 @@ mod tests {
     fn conditions_narrow_the_selection_and_each_must_match_a_host() {
         let set = |text: &str| text.split_whitespace().map(str::to_owned).collect();
         let host = |roles, labels| HostDescription { roles: set(roles), labels: set(labels), ..HostDescription::default() };
-        let described = [("db1", host("host", "eu")), ("web1", host("host nginx", "eu new")), ("web2", host("nginx", "us"))];
+        let described = [("db1", host("host", "eu")), ("web1", host("host nginx", "eu new @site=a")), ("web2", host("nginx", "us @site=b"))];
         let hosts = described.iter().map(|(name, host)| (NodeName::new(name).unwrap(), host)).collect();
         let select = |names: &str, roles: &str, labels: &str| {
             let list = |text: &str| text.split_whitespace().map(str::to_owned).collect();
@@ -184,6 +190,9 @@ mod tests {
         assert_eq!(select("", "", "").unwrap(), "db1 web1 web2");
         assert_eq!(select("db1 *2", "", "").unwrap(), "db1 web2");
         assert_eq!(select("", "nginx", "eu").unwrap(), "web1");
+        assert_eq!(select("", "", "@site=a @site=b").unwrap(), "web1 web2");
+        assert_eq!(select("", "", "@site=a @site=b us").unwrap(), "web2");
+        assert_eq!(select("", "", "@site=a @site=c"), Err(SelectorError::Unknown { kind: "site".into(), value: "c".into() }));
         assert_eq!(select("", "", "eu us"), Err(SelectorError::NoMatch));
         assert_eq!(select("web1 wbe2", "", ""), Err(SelectorError::Unknown { kind: "name".into(), value: "wbe2".into() }));
         assert_eq!(select("Web1", "", ""), Err(SelectorError::UpperCase { name: "Web1".into() }));

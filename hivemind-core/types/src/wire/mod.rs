@@ -21,6 +21,7 @@ pub mod recovery;
 pub mod region;
 pub(crate) mod rollout;
 pub mod run;
+mod run_file;
 pub mod run_order;
 pub mod site;
 pub mod target_tree;

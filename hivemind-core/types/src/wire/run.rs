@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use super::codec;
 pub use super::rollout::Rollout;
+pub use super::run_file::{RunFile, RunFileError};
 use crate::ids::{ClusterId, Digest256, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature};
 use crate::time::Timestamp;
@@ -28,6 +29,8 @@ pub const MAX_DURATION: Duration = Duration::from_hours(30 * 24);
 pub const MAX_OUTPUT_BYTES: u64 = 1 << 30;
 /// The number of bytes at the end of the output that come with a failure.
 pub const MAX_EXCERPT_BYTES: usize = 256;
+/// The number of bytes at the end of the output that [`RunSpec::keeps_output`] keeps.
+pub const KEPT_OUTPUT_BYTES: u64 = 64 << 10;
 /// The maximum length of [`TargetResult::reason`] in bytes.
 const MAX_REASON_BYTES: usize = 400;
 /// The default expiry of a rollout, in milliseconds.
@@ -97,13 +100,17 @@ pub struct RunSpec {
     pub retries: u8,
     /// The service that each target drains for the command. It needs the feature `v0-1-3`.
     pub rollout: Option<Rollout>,
+    /// A file that each target fetches before it takes the command. It needs the feature `v0-1-3`.
+    pub file: Option<RunFile>,
+    /// Whether the voters keep the last 64 KiB of each target's output. It needs the feature `v0-1-3`.
+    pub keeps_output: bool,
 }
 
 /// Why a [`RunSpec`] is invalid. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum RunSpecError {
     /// The arguments and the environment are too large.
-    #[error("the command has {bytes} bytes; the limit is {MAX_REQUEST_BYTES}; copy large data to the hosts in another way")]
+    #[error("the command has {bytes} bytes; the limit is {MAX_REQUEST_BYTES}; send large data with --file")]
     TooLarge {
         /// The size in bytes.
         bytes: u64,
@@ -148,6 +155,8 @@ impl RunSpec {
             stop_after: 0,
             retries: 0,
             rollout: None,
+            file: None,
+            keeps_output: false,
         }
     }
 

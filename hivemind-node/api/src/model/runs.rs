@@ -1,5 +1,7 @@
 //! Runs: commands to hosts, and their results.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 /// Selects hosts. A host must match one entry of each list that is not empty, and must have all labels. Without conditions, all hosts match.
@@ -12,7 +14,7 @@ pub struct SelectorBody {
     pub roles: Vec<String>,
     /// Names of services.
     pub services: Vec<String>,
-    /// Labels from the settings of the hosts.
+    /// Labels from the settings of the hosts. `@site=NAME` selects a site, and several of these select all their sites.
     pub labels: Vec<String>,
 }
 
@@ -208,11 +210,17 @@ pub struct DescribedRun {
     /// The service that each target drains for the command. Missing unless the run is a rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<String>,
+    /// The file that the command gets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<SentFile>,
+    /// Whether the voters keep the last 64 KiB of each target's output.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_output: bool,
 }
 
 impl From<Run> for DescribedRun {
     fn from(run: Run) -> Self {
-        DescribedRun { run, rollout: None }
+        DescribedRun { run, rollout: None, file: None, keeps_output: false }
     }
 }
 
@@ -244,11 +252,14 @@ pub struct DescribedRunDetail {
     pub next: u64,
     /// Whether further targets have changed already.
     pub more: bool,
+    /// By the names of open targets: the bytes of the file that they last reported. It does not depend on `after`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub received: BTreeMap<String, u64>,
 }
 
 impl From<DescribedRun> for DescribedRunDetail {
     fn from(run: DescribedRun) -> Self {
-        DescribedRunDetail { run, targets: Vec::new(), unreachable: None, next: 0, more: false }
+        DescribedRunDetail { run, targets: Vec::new(), unreachable: None, next: 0, more: false, received: BTreeMap::new() }
     }
 }
 
@@ -317,4 +328,52 @@ pub struct RunOutput {
     pub base64: String,
     /// The length of the whole output until now, in bytes.
     pub total: u64,
+}
+
+/// The file of a run, as it was signed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct SentFile {
+    /// Its name, without a folder.
+    pub name: String,
+    /// The size of its content.
+    pub bytes: u64,
+    /// The SHA-256 hash of its content.
+    pub sha256: String,
+}
+
+/// A part of the file of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct SentFilePart {
+    /// At most 256 KiB, in Base64. Empty at the end of the file.
+    pub base64: String,
+}
+
+/// A piece of the file for a run. It counts only if it continues what the voters have, so a repetition has no effect.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[serde(deny_unknown_fields)]
+pub struct UploadPiece {
+    /// The size of the whole file in bytes, at most 256 MiB.
+    pub size: u64,
+    /// The number of bytes before this piece.
+    pub offset: u64,
+    /// 1 to 512 KiB, in Base64. The last piece can be smaller, and an empty one only asks for the progress.
+    pub base64: String,
+}
+
+impl UploadPiece {
+    /// A piece with these fields.
+    pub fn new(size: u64, offset: u64, base64: String) -> Self {
+        UploadPiece { size, offset, base64 }
+    }
+}
+
+/// How far an upload has got.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct UploadProgress {
+    /// The offset for the next piece. 0 after a request to discard the upload.
+    pub received: u64,
 }

@@ -1,6 +1,7 @@
 //! `hivemind runs retry`: signs the command of a run again, for the hosts that did not succeed.
 
 use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -15,6 +16,7 @@ use hivemind_runtime::runs::input::chosen_folder;
 
 use super::command_line::command_text;
 use super::run::{FollowArgs, send};
+use super::run_file;
 use super::run_follower::{RunState, has_ended, name_list};
 use super::signing_key::{self, SigningKeyArgs};
 use crate::connection::client::ApiClient;
@@ -31,6 +33,9 @@ pub struct RetryArgs {
     /// Do not ask, even if another key has signed the run
     #[arg(long)]
     pub yes: bool,
+    /// The file of the run again, with the same content
+    #[arg(long, value_name = "PATH")]
+    pub file: Option<PathBuf>,
     /// How long to follow the new run.
     #[command(flatten)]
     pub follow: FollowArgs,
@@ -42,7 +47,7 @@ pub struct RetryArgs {
 pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer) -> Result<(), CliError> {
     let (key, state) = (signing_key::load(&args.key)?, RunState::load(&client, &args.id).await?);
     let id = &state.run().id;
-    let (SignedRun { request, signer, .. }, mut hosts) = verified(&client, &state).await?;
+    let (SignedRun { mut request, signer, .. }, mut hosts) = verified(&client, &state).await?;
     let open: Vec<&str> = state.targets.values().filter(|target| !has_ended(target)).map(|target| target.host.as_str()).collect();
     if !open.is_empty() {
         printer.note(&format!("run {id} has not ended on {}; these are left out", name_list(open.iter().copied())));
@@ -52,6 +57,11 @@ pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer
         printer.note(&format!("no host of run {id} has failed; nothing was run"));
         return if open.is_empty() { Ok(()) } else { Err(CliError::AlreadyReported) };
     }
+    let upload = match (&request.spec.file, run_file::open(args.file.as_deref()).await?) {
+        (Some(file), None) => return Err(CliError::Usage(format!("a retry needs the file {} again; pass it with --file", file.name()))),
+        (None, Some(_)) => return Err(CliError::Usage(format!("run {id} has no file; leave out --file"))),
+        (_, upload) => upload,
+    };
     let command = command_text(request.spec.method.as_str(), &request.spec.arguments);
     printer.note(&format!("this runs again on {}: {command}", name_list(hosts.iter().map(NodeName::as_str))));
     let variables = request.spec.environment.iter().map(|(name, _)| name.as_str()).collect();
@@ -72,6 +82,14 @@ pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer
         printer.note(&format!("another key has signed this command, with its variables, input and options: {signer}"));
     }
     confirm(args.yes || (is_own && !io::stdin().is_terminal()), printer)?;
+    if let Some((upload, former)) = upload.zip(request.spec.file.as_mut()) {
+        let sent = run_file::send(&client, upload, printer).await?;
+        if sent.hash() != former.hash() {
+            run_file::discard(&client, sent.upload()).await;
+            return Err(CliError::Refused(format!("the file was changed since run {id}, so nothing was run; start a new run for it")));
+        }
+        *former = sent;
+    }
     send(client, &key.sign(request.spec, &hosts, request.cluster, wall_time()), &hosts, &args.follow, printer).await
 }
 

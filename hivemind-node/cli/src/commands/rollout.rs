@@ -60,7 +60,7 @@ fn parse_service(text: &str) -> Result<String, String> {
 }
 
 /// The node checks this too, but an older one would complain about an invalid variable.
-pub(super) async fn require_feature(client: &ApiClient) -> Result<(), CliError> {
+pub(super) async fn require_feature(client: &ApiClient, what: &str) -> Result<(), CliError> {
     let features = match client.get::<Features>("/api/v1/features").await {
         Err(CliError::Denied(_)) => return Ok(()),
         listed => listed?.features,
@@ -68,7 +68,7 @@ pub(super) async fn require_feature(client: &ApiClient) -> Result<(), CliError> 
     if features.iter().any(|feature| feature.name == V0_1_3 && feature.enabled) {
         return Ok(());
     }
-    Err(CliError::Refused(format!("a rollout needs the feature {V0_1_3}; upgrade all hosts, and see `hivemind features list`")))
+    Err(CliError::Refused(format!("{what} needs the feature {V0_1_3}; upgrade all hosts, and see `hivemind features list`")))
 }
 
 /// The instances of the service of a rollout, as far as the tool can list them.

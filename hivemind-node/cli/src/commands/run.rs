@@ -12,14 +12,14 @@ use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::size_text;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_core::wire::host_selector::{HostSelector, SITE_LABEL};
 use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND, SignedRun};
 use hivemind_runtime::runs::input::add_input;
 
 use super::rollout::{Instances, RolloutArgs, require_feature};
 use super::run_follower::{follow_run, name_list};
 use super::signing_key::SigningKeyArgs;
-use super::{command_line, run_input, signing_key};
+use super::{command_line, run_file, run_input, signing_key};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
@@ -28,8 +28,8 @@ use crate::terminal::printer::Printer;
 use crate::time_options::milliseconds;
 use crate::value_parsers::Share;
 
-/// The default expiry of a run whose hosts take turns.
-const ROLLING_EXPIRY: Duration = Duration::from_hours(24);
+/// The default expiry of a run whose hosts take turns, or fetch a file.
+const LONG_EXPIRY: Duration = Duration::from_hours(24);
 /// With a lower limit, the user has probably forgotten the unit.
 const MIN_USEFUL_MEMORY: u64 = 1 << 20;
 
@@ -45,6 +45,9 @@ pub struct RunArgs {
     /// Only hosts that publish one of these services
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
     pub service: Vec<String>,
+    /// Only hosts in one of these sites
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
+    pub site: Vec<String>,
     /// Only hosts with all these labels
     #[arg(long, value_name = "LABEL", value_delimiter = ',', help_heading = "Targets")]
     pub label: Vec<String>,
@@ -60,12 +63,15 @@ pub struct RunArgs {
     /// Start on no further host after this many have failed
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub stop_after: Option<Share>,
-    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once or --rollout
+    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once, --rollout or --file
     #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
     pub expires: Option<Duration>,
     /// Start the command again, up to N times, if a crash of its host interrupts it
     #[arg(long, value_name = "N", num_args = 0..=1, default_value_t = 0, default_missing_value = "1", help_heading = "Run")]
     pub retry: u8,
+    /// Let the voters keep the last 64 KiB of each host's output, so that it can be read while the host is away
+    #[arg(long, help_heading = "Run")]
+    pub keep_output: bool,
     /// The service to drain for the command.
     #[command(flatten)]
     pub rollout: RolloutArgs,
@@ -84,6 +90,9 @@ pub struct RunArgs {
     /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else sh. Other members can read it
     #[arg(long, value_name = "FILE", conflicts_with = "method", help_heading = "Command")]
     pub script: Option<PathBuf>,
+    /// Send this file of this machine, up to 256 MiB. The command finds it at $HIVEMIND_FILE
+    #[arg(long, value_name = "PATH", help_heading = "Command")]
+    pub file: Option<PathBuf>,
     /// User that runs the program
     #[arg(long, value_name = "NAME", help_heading = "Command")]
     pub user: Option<String>,
@@ -149,6 +158,10 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         add_input(&mut spec, &run_input::read(printer)?);
         check(&spec)?;
     }
+    let upload = run_file::open(args.file.as_deref()).await?;
+    if upload.is_some() || args.keep_output {
+        require_feature(&client, if upload.is_some() { "--file" } else { "--keep-output" }).await?;
+    }
     let SelectedTargets { cluster, targets, admitted } = select(&client, args, printer).await?;
     let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
     if targets.len() == admitted as usize && !is_named && !args.all {
@@ -167,6 +180,9 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         .ok_or_else(|| CliError::Refused(format!("{client} answered with hosts that do not match --on; do not trust this node")))?;
     spec.at_once = args.at_once.map_or(spec.at_once, |share| share.of(names.len()));
     spec.stop_after = args.stop_after.map_or(spec.stop_after, |share| share.of(names.len()));
+    if let Some(upload) = upload {
+        spec.file = Some(run_file::send(&client, upload, printer).await?);
+    }
     let result = send(client, &key.sign(spec, &names, ClusterId(cluster), wall_time()), &names, &args.follow, printer).await;
     // A slow program may have filled the pipe meanwhile.
     if !is_input_settled {
@@ -184,7 +200,11 @@ pub(super) async fn send(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let body = RunBody { signed: STANDARD.encode(codec::encode(run)), targets: hosts.iter().map(ToString::to_string).collect() };
-    let run: RunRef = client.post_repeatable("/api/v1/runs", &body).await?;
+    let sent = client.post_repeatable("/api/v1/runs", &body).await;
+    if let (Err(_), Some(file)) = (&sent, &run.request.spec.file) {
+        run_file::discard(&client, file.upload()).await;
+    }
+    let run: RunRef = sent?;
     if args.detach {
         return printer.result(&run, |run| format!("{}\n", run.id));
     }
@@ -194,13 +214,15 @@ pub(super) async fn send(
 
 async fn select(client: &ApiClient, args: &RunArgs, printer: &Printer) -> Result<SelectedTargets, CliError> {
     let services = args.service.iter().chain(&args.rollout.rollout).cloned().collect();
-    let body = SelectorBody { names: args.on.clone(), roles: args.role.clone(), services, labels: args.label.clone() };
+    let sites = args.site.iter().map(|site| format!("{SITE_LABEL}{site}"));
+    let labels = args.label.iter().cloned().chain(sites).collect();
+    let body = SelectorBody { names: args.on.clone(), roles: args.role.clone(), services, labels };
     if body == SelectorBody::default() && !args.all {
-        return Err(CliError::Usage("select hosts with --on, --role, --service or --label, or pass --all".to_owned()));
+        return Err(CliError::Usage("select hosts with --on, --site, --role, --service or --label, or pass --all".to_owned()));
     }
     let selection = client.query("/api/v1/targets/select", &body);
     let Some(service) = &args.rollout.rollout else { return selection.await };
-    require_feature(client).await?;
+    require_feature(client, "a rollout").await?;
     // The skipped instances come first, because they can be the reason why no host matches.
     let instances = Instances::fetch(client, service, printer).await?;
     let selected: SelectedTargets = selection.await?;
@@ -220,7 +242,9 @@ fn spec_of(args: &RunArgs) -> RunSpec {
     spec.max_processes = args.max_processes;
     spec.timeout_ms = milliseconds(args.timeout);
     spec.retries = args.retry;
-    spec.expires_ms = args.expires.or(args.at_once.map(|_| ROLLING_EXPIRY)).map_or(spec.expires_ms, milliseconds);
+    spec.keeps_output = args.keep_output;
+    let takes_long = args.at_once.is_some() || args.file.is_some();
+    spec.expires_ms = args.expires.or(takes_long.then_some(LONG_EXPIRY)).map_or(spec.expires_ms, milliseconds);
     spec
 }
 

@@ -4,18 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use hivemind_api::model::{DescribedRun, DescribedRunDetail, Run, RunOutput, RunTarget, RunTargetState};
+use hivemind_api::model::{DescribedRun, DescribedRunDetail, Run, RunTarget, RunTargetState};
 use hivemind_client::internal::RetryPolicy;
 use hivemind_client::percent_encoded;
-use hivemind_core::keys::Hasher;
 use serde::Serialize;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::output_lines::OutputLines;
+use super::run_file::{PROGRESS_INTERVAL, progress_text};
+use super::run_output::{ReadPosition, read_output};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
@@ -48,6 +47,9 @@ pub(crate) struct RunState {
     pub(crate) targets: BTreeMap<String, RunTarget>,
     /// `None` if no voter could tell.
     pub(crate) unreachable: Option<BTreeSet<String>>,
+    /// The bytes of the file that the open targets have reported.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    received: BTreeMap<String, u64>,
     #[serde(skip)]
     version: u64,
 }
@@ -59,7 +61,7 @@ fn values<S: serde::Serializer>(targets: &BTreeMap<String, RunTarget>, to: S) ->
 impl RunState {
     pub(crate) async fn load(client: &ApiClient, id: &str) -> Result<Self, CliError> {
         let first: DescribedRunDetail = client.get(&format!("/api/v1/runs/{}", percent_encoded(id))).await?;
-        let mut state = RunState { described: first.run.clone(), targets: BTreeMap::new(), unreachable: None, version: 0 };
+        let mut state = RunState { described: first.run.clone(), targets: BTreeMap::new(), unreachable: None, received: BTreeMap::new(), version: 0 };
         if state.add(first) {
             state.update(client, Duration::ZERO).await?;
         }
@@ -74,6 +76,7 @@ impl RunState {
     fn add(&mut self, detail: DescribedRunDetail) -> bool {
         self.described = detail.run;
         self.version = detail.next;
+        self.received = detail.received;
         self.unreachable = detail.unreachable.map(BTreeSet::from_iter).or(self.unreachable.take());
         self.targets.extend(detail.targets.into_iter().map(|target| (target.host.clone(), target)));
         detail.more
@@ -104,6 +107,18 @@ impl RunState {
         self.unreachable.as_ref().is_some_and(|hosts| hosts.contains(host))
     }
 
+    /// How much of the file a waiting target has.
+    pub(crate) fn file_progress(&self, target: &RunTarget) -> Option<String> {
+        let size = self.described.file.as_ref()?.bytes;
+        let received = self.received.get(&target.host).copied().unwrap_or(0);
+        (target.state == RunTargetState::Waiting).then(|| format!("has {}", progress_text(received, size)))
+    }
+
+    /// Whether the voters should have the end of a target's output.
+    pub(crate) fn is_output_kept(&self, target: &RunTarget) -> bool {
+        self.described.keeps_output && has_ended(target)
+    }
+
     /// Whether hosts that are not reachable have all places of `--at-once`.
     fn is_stalled(&self) -> bool {
         let is_active = |host: &&String| {
@@ -130,33 +145,6 @@ pub(crate) fn name_list<'a>(names: impl ExactSizeIterator<Item = &'a str>) -> St
     names.take(MAX_NAMES).collect::<Vec<_>>().join(", ") + &others.unwrap_or_default()
 }
 
-/// Reads the output of one host from an offset. Returns the bytes, and whether the host has more.
-pub(crate) async fn read_output(client: &ApiClient, id: &str, host: &str, offset: u64) -> Result<(Vec<u8>, bool), CliError> {
-    let output: RunOutput = client.get(&format!("/api/v1/runs/{id}/output/{}?after={offset}", percent_encoded(host))).await?;
-    let bytes = STANDARD.decode(output.base64).map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))?;
-    let has_more = !bytes.is_empty() && offset + (bytes.len() as u64) < output.total;
-    Ok((bytes, has_more))
-}
-
-/// How far the output of a host was read.
-#[derive(Default)]
-pub(crate) struct ReadPosition {
-    pub(crate) offset: u64,
-    hasher: Hasher,
-}
-
-impl ReadPosition {
-    pub(crate) fn advance(&mut self, bytes: &[u8]) {
-        self.offset += bytes.len() as u64;
-        self.hasher.update(bytes);
-    }
-
-    /// Whether the result of the target describes other output than was read.
-    pub(crate) fn differs_from(&self, target: &RunTarget) -> bool {
-        target.output.as_ref().is_some_and(|output| self.hasher.clone().digest().to_string() != output.sha256)
-    }
-}
-
 /// The output of one host on its way to the terminal.
 #[derive(Default)]
 struct HostOutput {
@@ -165,6 +153,8 @@ struct HostOutput {
     /// When to read again. `None`: at once.
     next_read: Option<Instant>,
     failures: u32,
+    /// The last message about its part of the file.
+    progress: Option<String>,
     /// Why the rest of the output cannot be read.
     error: Option<String>,
 }
@@ -222,7 +212,12 @@ impl Follower<'_> {
             self.printer.note(&format!("on some hosts, this command waits for the end of run {runs}; {rule}"));
         }
         let (mut last_activity, mut last_update) = (Instant::now(), Instant::now());
+        let mut last_progress = Instant::now();
         loop {
+            if last_progress.elapsed() >= PROGRESS_INTERVAL {
+                self.note_progress();
+                last_progress = Instant::now();
+            }
             let has_read = !self.printer.json && self.read_outputs().await?;
             self.print_ends()?;
             if self.open.is_empty() {
@@ -239,6 +234,21 @@ impl Follower<'_> {
                 self.state.update(&self.client, if has_read { Duration::ZERO } else { POLL_INTERVAL }).await?;
                 last_update = Instant::now();
             }
+        }
+    }
+
+    /// Names the hosts that have got more of the file.
+    fn note_progress(&mut self) {
+        let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for (host, output) in &mut self.open {
+            let Some(text) = self.state.file_progress(&self.state.targets[host]) else { continue };
+            if output.progress.as_ref() != Some(&text) {
+                output.progress = Some(text.clone());
+                groups.entry(text).or_default().push(host);
+            }
+        }
+        for (text, hosts) in groups {
+            self.printer.note(&format!("{}: {text}", name_list(hosts.into_iter())));
         }
     }
 
@@ -263,7 +273,8 @@ impl Follower<'_> {
             let id = self.state.run().id.clone();
             let host = host.clone();
             let offset = output.position.offset;
-            reads.spawn(async move { (read_output(&client, &id, &host, offset).await, host) });
+            let is_kept = self.state.is_output_kept(&self.state.targets[&host]);
+            reads.spawn(async move { (read_output(&client, &id, &host, offset, is_kept).await, host) });
         }
         let mut reads = reads.join_all().await;
         reads.sort_by(|one, other| one.1.cmp(&other.1));
@@ -273,12 +284,15 @@ impl Follower<'_> {
             let (is_final, Some(output)) = (has_ended(&self.state.targets[&host]), self.open.get_mut(&host)) else { continue };
             output.next_read = Some(Instant::now() + POLL_INTERVAL);
             match read {
-                Ok((bytes, _)) if bytes.is_empty() && is_final => output.error = Some("the host has only a part of it".to_owned()),
-                Ok((bytes, is_incomplete)) => {
-                    output.position.advance(&bytes);
-                    (output.failures, output.next_read) = (0, output.next_read.filter(|_| !is_incomplete));
-                    has_more |= is_incomplete;
-                    let lines = output.lines.add(&bytes, room, &prefix);
+                Ok(part) if part.bytes.is_empty() && is_final => output.error = Some("the host has only a part of it".to_owned()),
+                Ok(part) => {
+                    output.position.advance(&part, &host, self.printer);
+                    output.failures = 0;
+                    if part.has_more {
+                        output.next_read = None;
+                        has_more = true;
+                    }
+                    let lines = output.lines.add(&part.bytes, room, &prefix);
                     self.print(&lines)?;
                 }
                 Err(CliError::NoAnswer(_)) if output.failures < MAX_FAILURES => output.failures += 1,

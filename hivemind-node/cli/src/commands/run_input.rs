@@ -26,7 +26,7 @@ pub(crate) fn read(printer: &Printer) -> Result<Vec<u8>, CliError> {
     read.map_err(|error| CliError::Usage(format!("cannot read the standard input: {error}")))?;
     if input.len() > MAX_INPUT_BYTES {
         return Err(CliError::Usage(format!(
-            "the standard input has more than {} KiB, so nothing was run; compress it, or let the command download it",
+            "the standard input has more than {} KiB, so nothing was run; send it with --file",
             MAX_INPUT_BYTES >> 10
         )));
     }

@@ -7,12 +7,14 @@ use hivemind_api::model::{CancelBody, DescribedRun, DescribedRuns, HostMethod, P
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
+use hivemind_core::size_text;
 use hivemind_core::time::Timestamp;
 
 use super::command_line::command_text;
 use super::output_lines::OutputLines;
 use super::retry::{RetryArgs, retry};
-use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, ReadPosition, RunState, follow_run, has_ended, read_output, state_text};
+use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, RunState, follow_run, has_ended, state_text};
+use super::run_output::{ReadPosition, read_output};
 use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_described;
@@ -131,6 +133,7 @@ fn describe(state: &RunState) -> String {
         ("run", Some(run.id.clone())),
         ("command", Some(command_text(&run.method, &run.arguments))),
         ("rollout", state.described.rollout.clone()),
+        ("file", state.described.file.as_ref().map(|file| format!("{}, {}, SHA-256 {}", file.name, size_text::format(file.bytes), file.sha256))),
         ("subject", Some(format!("HOST.command.{}.{}", run.method, run.domain))),
         ("user", run.user.clone()),
         ("folder", run.folder.clone()),
@@ -147,7 +150,7 @@ fn describe(state: &RunState) -> String {
         let excerpt =
             target.output.as_ref().map(|output| output.excerpt.trim_end_matches(r"\n").to_owned()).filter(|text| !text.is_empty());
         let blocker = target.waits_for.as_ref().map(|id| format!("must end run {id} first"));
-        let detail: Vec<String> = [blocker, target.reason.clone(), excerpt].into_iter().flatten().collect();
+        let detail: Vec<String> = [blocker, state.file_progress(target), target.reason.clone(), excerpt].into_iter().flatten().collect();
         let output = target.output.as_ref().map(|output| format!("{} B", output.bytes)).unwrap_or_default();
         vec![target.host.clone(), state_text(target), rfc3339(Timestamp(target.since_ms)), reachable.to_owned(), output, detail.join("; ")]
     };
@@ -168,10 +171,10 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
         }
         let mut has_more = has_started;
         while has_more {
-            let bytes;
-            (bytes, has_more) = read_output(client, &state.run().id, host, position.offset).await?;
-            position.advance(&bytes);
-            if is_terminal { printer.text(&lines.add(&bytes, MAX_WAITING_BYTES, ""))? } else { printer.content(&bytes)? }
+            let part = read_output(client, &state.run().id, host, position.offset, state.is_output_kept(target)).await?;
+            position.advance(&part, host, printer);
+            has_more = part.has_more;
+            if is_terminal { printer.text(&lines.add(&part.bytes, MAX_WAITING_BYTES, ""))? } else { printer.content(&part.bytes)? }
         }
         if has_ended(target) {
             printer.text(&lines.take(""))?;

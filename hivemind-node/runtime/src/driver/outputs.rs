@@ -1,5 +1,6 @@
 //! What the driver publishes: the latest view and status, and a feed of events and reports.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use hivemind_core::context::Report;
@@ -203,4 +204,8 @@ pub(crate) enum ToExecutor {
     /// Asks for the methods of the host.
     Describe,
     Rollout(RolloutReply),
+    /// An order to start a command, and the place of its file.
+    OrderWithFile(Order, PathBuf),
+    /// Asks for the end of the output of the run with this nonce.
+    ReadOutputEnd(u128),
 }

@@ -25,6 +25,7 @@ use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
+use super::file_sharing::share_files;
 use super::protocol::{
     BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_DETAILED_COPIES, MAX_VOTERS,
     channel_binding, receive_request, send_message,
@@ -81,10 +82,14 @@ impl EnrollmentServer {
             Some((receive_request(&mut receive).await.ok()?, send, receive))
         };
         let Ok(Some((request, mut send, receive))) = timeout(client_timeout, first).await else { return };
-        if let EnrollmentRequest::Tunnel = request {
-            // Tunnels last long, so they must not keep members from renewing their certificates.
+        if matches!(request, EnrollmentRequest::Tunnel | EnrollmentRequest::RunFile(_)) {
+            // These last long, so they must not keep members from renewing their certificates.
             drop(permit);
             let Some((key, _slot)) = peer_public_key(connection).and_then(|key| Some((key, tunnels.try_acquire(key)?))) else { return };
+            if let EnrollmentRequest::RunFile(first) = request {
+                share_files(&self.handle, key, connection, first, send).await;
+                return;
+            }
             return accept_tunnels(&self.handle, key, connection, (send, receive)).await;
         }
         if let EnrollmentRequest::RegionBackup(group) = request {
@@ -157,7 +162,7 @@ impl EnrollmentServer {
                 let details = own.copies.iter().map(CopyDetails::of).collect();
                 EnrollmentResponse::DetailedCopies(own, details)
             }
-            EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
+            EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::RunFile(_) | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
                 Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,
                 None => redirect_to_voters(&view),

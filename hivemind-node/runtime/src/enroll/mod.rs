@@ -14,6 +14,7 @@ mod enrollment_client;
 mod enrollment_limiter;
 mod enrollment_server;
 mod error;
+mod file_sharing;
 mod join_token;
 mod protocol;
 mod region_backup;
@@ -45,6 +46,7 @@ use enrollment_client::{EnrollmentClient, ExpectedCa, OTHER_CLUSTER, REQUEST_TIM
 pub(crate) use enrollment_limiter::MAX_CONCURRENT_CONNECTIONS;
 pub(crate) use enrollment_server::EnrollmentServer;
 pub use error::EnrollError;
+pub(crate) use file_sharing::{FilePeers, Share};
 pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, OtherSiteError, TokenError, TokenFileError};
 pub use protocol::ClusterStatus;
 use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};

@@ -10,6 +10,7 @@ use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::target_tree::TargetProof;
 use quinn::{Connection, RecvStream, SendStream};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -67,6 +68,17 @@ pub(super) enum EnrollmentRequest {
     Tunnel,
     /// Like `RegionCopies`, with the details of each copy. It needs the feature `v0-1-3`.
     DetailedCopies { known: Vec<RegionName> },
+    /// Send a piece of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and has a response of its own.
+    RunFile(PieceRequest),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct PieceRequest {
+    /// The nonce of the run.
+    pub(super) nonce: u128,
+    /// Proves that the client is a target.
+    pub(super) proof: TargetProof,
+    pub(super) offset: u64,
 }
 
 /// What a member knows about the cluster.
@@ -191,6 +203,7 @@ mod tests {
             .with_added_variant("EnrollmentResponse::RegionCopies", "it answers only that request")
             .with_added_variant("EnrollmentRequest::DetailedCopies", "it needs the feature v0-1-3")
             .with_added_variant("EnrollmentResponse::DetailedCopies", "it answers only that request")
+            .with_added_variant("EnrollmentRequest::RunFile", "it needs the feature v0-1-3")
             .assert_unchanged();
     }
 }

@@ -8,6 +8,7 @@ mod group_calls;
 pub(crate) mod recent_commit;
 mod region_access;
 mod released;
+pub(crate) mod run_files;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
 pub(crate) mod tunnels;
@@ -89,6 +90,7 @@ pub struct NodeHandle {
     pub(crate) shared_waits: shared_waits::SharedWaits,
     pub(crate) recent_commit: recent_commit::RecentCommit,
     pub(crate) commands: watch::Sender<Commands>,
+    pub(crate) run_files: run_files::RunFiles,
     pub(crate) tunnels: tunnels::Tunnels,
     /// What other members send about the backups of regions.
     pub(crate) backup_messages: broadcast::Sender<BackupMessage>,

@@ -37,6 +37,7 @@ use crate::handle::event_queue::Queues;
 use crate::handle::recent_commit::RecentCommit;
 use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
+use crate::handle::run_files::RunFiles;
 use crate::handle::tunnels::Tunnels;
 use crate::port_trials::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
@@ -218,6 +219,7 @@ pub(super) fn spawn_node(
         queues: Arc::new(Queues::new(&tasks)),
         shared_waits: SharedWaits::default(),
         commands: commands_in,
+        run_files: RunFiles::default(),
         tunnels: Tunnels::default(),
         backup_messages: outputs.backup_messages.clone(),
         backup_uploads: BackupUploads::new(driver.record_files()),

@@ -24,6 +24,7 @@ use super::executor_task::{ExecutorTask, QUEUE};
 use super::published_labels::publish_labels;
 use super::rollout::answer_rollouts;
 use super::root_service;
+use super::transfers::{Released, Transfers};
 use crate::commands::Commands;
 use crate::driver::ToExecutor;
 use crate::handle::NodeHandle;
@@ -68,7 +69,8 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, 
     let socket = || commands.borrow().service.clone().unwrap_or_default();
     let (to_rollouts, rollout_requests) = mpsc::channel(QUEUE);
     let (rollout_replies, from_rollouts) = mpsc::channel(QUEUE);
-    let executors = Executors { to_local, to_service, to_rollouts, from_rollouts, commands: commands.clone(), owners: VecDeque::new() };
+    let transfers = Transfers::new(node, folder.as_deref());
+    let executors = Executors { to_local, to_service, to_rollouts, from_rollouts, transfers, commands: commands.clone(), owners: VecDeque::new() };
     tokio::select! {
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
@@ -86,6 +88,7 @@ struct Executors {
     to_service: mpsc::Sender<ToExecutor>,
     to_rollouts: mpsc::Sender<RolloutRequest>,
     from_rollouts: mpsc::Receiver<RolloutReply>,
+    transfers: Transfers,
     commands: watch::Receiver<Commands>,
     /// The nonces of the last runs that had to start, and whether the service has them. A run stays with its executor if the settings change.
     owners: VecDeque<(u128, bool)>,
@@ -95,9 +98,10 @@ impl Executors {
     fn send(&mut self, request: ToExecutor) {
         let commands = self.commands.borrow();
         let (nonce, is_start) = match &request {
-            ToExecutor::Order(order) => (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. })),
+            ToExecutor::Order(order) | ToExecutor::OrderWithFile(order, _) => (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. })),
             ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
             ToExecutor::Rollout(reply) => (Some(reply.nonce), false),
+            ToExecutor::ReadOutputEnd(nonce) => (Some(*nonce), false),
             ToExecutor::Describe => (None, false),
         };
         let owner = self.owners.iter().find(|(known, _)| Some(*known) == nonce).map(|(_, is_service)| *is_service);
@@ -110,6 +114,13 @@ impl Executors {
         let _ = if uses_service { &self.to_service } else { &self.to_local }.try_send(request);
     }
 
+    async fn pass_on(&mut self, node: &NodeHandle, released: Released) {
+        match released {
+            Released::ToVoters(report) => node.send_input(MachineInput::RunProgress { report }).await,
+            Released::ToExecutor(request) => self.send(request),
+        }
+    }
+
     async fn route(
         mut self,
         node: &NodeHandle,
@@ -120,7 +131,13 @@ impl Executors {
         let mut next_look = std::pin::pin!(sleep(Duration::ZERO));
         loop {
             tokio::select! {
-                Some(request) = requests.recv() => self.send(request),
+                // The transfers must know a run before its report.
+                biased;
+                Some(request) = requests.recv() => {
+                    let request = self.transfers.handle_request(request);
+                    self.send(request);
+                }
+                Some(released) = self.transfers.next() => self.pass_on(node, released).await,
                 Some(reply) = self.from_rollouts.recv() => self.send(ToExecutor::Rollout(reply)),
                 Ok(()) = self.commands.changed() => self.send(ToExecutor::Describe),
                 () = &mut next_look => {
@@ -128,7 +145,12 @@ impl Executors {
                     next_look.set(sleep(DESCRIBE_INTERVAL));
                 }
                 Some(reply) = replies.recv() => match reply {
-                    FromExecutor::Report(report) => node.send_input(MachineInput::RunProgress { report }).await,
+                    FromExecutor::Report(report) => {
+                        if let Some(released) = self.transfers.handle_report(report) {
+                            self.pass_on(node, released).await;
+                        }
+                    }
+                    FromExecutor::OutputEnd(nonce, end) => self.transfers.handle_output(nonce, end),
                     FromExecutor::Output(request, chunk) => node.send_input(MachineInput::Output { request, chunk }).await,
                     // The executor repeats what is dropped.
                     FromExecutor::Rollout(request) => drop(self.to_rollouts.try_send(request)),

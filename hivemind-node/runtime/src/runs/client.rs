@@ -1,6 +1,7 @@
 //! Sends runs through a node or over HTTP, and reads their results.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
@@ -13,13 +14,15 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::region::RegionName;
-use hivemind_core::wire::run::{RunId, RunSpec, RunSpecError, SignedRun, TargetResult};
+use hivemind_core::wire::run::{RunFile, RunId, RunSpec, RunSpecError, SignedRun, TargetResult};
 use hivemind_core::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 use hivemind_core::wire::target_tree::TargetTree;
+use hivemind_records::internal::Piece;
 use thiserror::Error;
 
 use super::http;
 use super::signing_key::SigningKey;
+use super::upload::Upload;
 use crate::handle::NodeHandle;
 
 /// The clocks of the sender and of the node may differ by this much, in milliseconds.
@@ -142,6 +145,24 @@ impl RunClient {
     pub async fn hosts(&self, after: Option<NodeName>) -> Result<Vec<KnownHost>, RunClientError> {
         let RunResponse::Hosts(hosts) = self.ask(RunQuestion::Hosts { after }).await? else { return Err(ClientError::Unsupported.into()) };
         Ok(hosts)
+    }
+
+    /// Sends a file of up to 256 MiB to the voters, for [`RunSpec::file`]. They delete it with the end of its run, or if no run follows
+    /// within some minutes.
+    ///
+    /// # Errors
+    /// [`RunClientError`], also if the file changes meanwhile.
+    pub async fn upload(&self, path: impl AsRef<Path>) -> Result<RunFile, RunClientError> {
+        let upload = Upload::open(path.as_ref()).await?;
+        let id = upload.id();
+        Ok(upload.send(|piece| self.put_piece(id, piece)).await?)
+    }
+
+    async fn put_piece(&self, upload: u128, piece: Piece) -> Result<u64, ClientError> {
+        match &self.access {
+            Access::Node(_) => self.region.propose(requests::UploadRunFile { upload, piece }).await,
+            Access::Http(client) => Box::pin(http::put_piece(client, upload, piece)).await,
+        }
     }
 
     /// Signs and sends a run. It goes on if this node stops.
@@ -267,14 +288,29 @@ impl RunClient {
         Ok(hosts)
     }
 
-    /// Reads a part of the output from a target, also while the command runs.
+    /// Reads a part of the output from a target, also while the command runs. The voters answer for the part that they
+    /// [keep](RunSpec::keeps_output).
     ///
     /// # Errors
     /// [`RunClientError`].
     pub async fn output(&self, id: RunId, host: NodeName, offset: u64) -> Result<OutputChunk, RunClientError> {
+        if let Some(chunk) = self.kept_output(id, host.clone(), offset).await {
+            return Ok(chunk);
+        }
         let RunResponse::Output(chunk) = self.ask(RunQuestion::Output { id, host, offset }).await? else {
             return Err(ClientError::Unsupported.into());
         };
         Ok(chunk)
+    }
+
+    /// `None` after an error too: the question to the target reports a missing right or voter, and needs no feature.
+    async fn kept_output(&self, id: RunId, host: NodeName, offset: u64) -> Option<OutputChunk> {
+        // The node at the other end does that.
+        if matches!(self.access, Access::Http(_)) {
+            return None;
+        }
+        let OutputChunk { bytes, total } = self.region.read(requests::KeptOutput { id, host }, Consistency::Latest).await.ok()??;
+        let skipped = (bytes.len() as u64).checked_sub(total.saturating_sub(offset))?;
+        Some(OutputChunk { bytes: bytes.slice(skipped as usize..), total })
     }
 }

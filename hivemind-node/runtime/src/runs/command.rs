@@ -16,6 +16,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
+use super::checked_copy::{CheckedCopy, FetchedFile};
 use super::input::take_input;
 use super::output_store::{OutputStore, Printed};
 use super::rollout::{DaemonLink, Halt, Turn};
@@ -31,7 +32,7 @@ const OUTPUT_QUEUE: usize = 4;
 /// A command that is ready to start.
 enum Work {
     Process { process: Box<Process>, input: Option<File> },
-    Handler(Handler),
+    Handler { handler: Handler, file: Option<PathBuf> },
 }
 
 /// The end of a command that has started.
@@ -48,6 +49,7 @@ pub(super) async fn run_command(
     order: &Order,
     host: &NodeName,
     method: Option<Method>,
+    file: Option<FetchedFile>,
     store: OutputStore,
     daemon: Option<DaemonLink>,
     stop: &Notify,
@@ -57,11 +59,16 @@ pub(super) async fn run_command(
     let limit = spec.max_output;
     let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
     let turn = spec.rollout.as_ref().zip(daemon).map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
-    // A mistyped command must not drain anything, so it is prepared first.
-    let ending = match (Work::prepare(order, host, method).await, turn) {
+    // A mistyped command or a changed file must not drain anything, so they are prepared first.
+    let prepare = async {
+        let mut work = Work::prepare(order, host, method).await?;
+        let copy = work.add_file(file).await?;
+        Ok::<_, String>((work, copy))
+    };
+    let ending = match (prepare.await, turn) {
         (Err(reason), _) => Err(Halt::Failed(reason)),
-        (Ok(work), None) => work.run(order, &output, stop).await,
-        (Ok(work), Some(turn)) => Box::pin(roll_out(turn, work.run(order, &output, stop), stop)).await,
+        (Ok((work, _copy)), None) => work.run(order, &output, stop).await,
+        (Ok((work, _copy)), Some(turn)) => Box::pin(roll_out(turn, work.run(order, &output, stop), stop)).await,
     };
     drop(output);
     match (ending, writer.await) {
@@ -102,7 +109,7 @@ impl Work {
         let mut spec = order.run.request.spec.clone();
         let executable = match method {
             None => return Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
-            Some(Method::Handler(handler)) => return Ok(Work::Handler(handler)),
+            Some(Method::Handler(handler)) => return Ok(Work::Handler { handler, file: None }),
             Some(Method::ShellCommand) => None,
             Some(Method::Executable(path)) => Some(path),
         };
@@ -114,23 +121,36 @@ impl Work {
         Ok(Work::Process { process: Box::new(process), input })
     }
 
+    /// Gives the command its file, which lasts as long as the result. The error is for people.
+    async fn add_file(&mut self, fetched: Option<FetchedFile>) -> Result<Option<CheckedCopy>, String> {
+        let Some(fetched) = fetched else { return Ok(None) };
+        let user = if let Work::Process { process, .. } = self { process.user } else { None };
+        let copied = spawn_blocking(move || fetched.copy(user)).await.map_err(|error| error.to_string())?;
+        let copy = copied.map_err(|error| error.to_string())?;
+        match self {
+            Work::Process { process, .. } => process.environment.push(("HIVEMIND_FILE".into(), copy.path.clone().into())),
+            Work::Handler { file, .. } => *file = Some(copy.path.clone()),
+        }
+        Ok(Some(copy))
+    }
+
     /// An error means that the command has not started.
     async fn run(self, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: &Notify) -> Result<Ending, Halt> {
         let (end, leftovers) = match self {
             Work::Process { process, input } => {
                 process.stream_with_input(input, output, stop.notified()).await.map_err(|error| Halt::Failed(error.to_string()))?
             }
-            Work::Handler(handler) => (call_handler(handler, order, output, stop.notified()).await, Vec::new()),
+            Work::Handler { handler, file } => (call_handler(handler, file, order, output, stop.notified()).await, Vec::new()),
         };
         Ok(Ending { end, leftovers, remarks: Vec::new() })
     }
 }
 
-async fn call_handler(handler: Handler, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> ProcessEnd {
+async fn call_handler(handler: Handler, file: Option<PathBuf>, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> ProcessEnd {
     let spec = &order.run.request.spec;
     // The handler gets a channel of its own, since it may keep that after its end.
     let (sender, mut pieces) = mpsc::channel(1);
-    let call = Call { id: order.id, domain: spec.domain.clone(), arguments: spec.arguments.clone(), output: sender };
+    let call = Call { id: order.id, domain: spec.domain.clone(), arguments: spec.arguments.clone(), file, output: sender };
     let mut task = JoinSet::new();
     // Not supervised: a panic is the result of the command.
     task.spawn(async move { handler(call).await });

@@ -17,4 +17,6 @@ pub(super) enum FromExecutor {
     /// The methods, or why no command can run.
     Methods(Result<BTreeMap<String, MethodDescription>, String>),
     Rollout(RolloutRequest),
+    /// The end of the output of the run with this nonce. `None` if the host has none.
+    OutputEnd(u128, Option<OutputChunk>),
 }

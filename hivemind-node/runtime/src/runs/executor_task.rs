@@ -15,9 +15,11 @@ use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
 use hivemind_core::wire::run_order::{Order, OutputChunk};
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_storage::internal::DiskBudget;
+use hivemind_types::bounded_map::BoundedMap;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
+use super::checked_copy::{FetchedFile, remove_leftovers};
 use super::command::run_command;
 use super::executor_message::FromExecutor;
 use super::output_store::OutputStore;
@@ -33,6 +35,8 @@ pub(super) const QUEUE: usize = 256;
 const MAX_JOBS: usize = 128;
 /// The folder with the output of commands, beside the journal.
 const OUTPUT_FOLDER: &str = "output";
+/// The folder with the files of the commands that run.
+const FILES_FOLDER: &str = "files";
 
 /// Returns the name of the host and its current settings. The error is for people.
 pub(crate) type SettingsSource = Box<dyn Fn() -> Result<(NodeName, Commands), String> + Send + Sync>;
@@ -41,7 +45,7 @@ pub(crate) type SettingsSource = Box<dyn Fn() -> Result<(NodeName, Commands), St
 enum Job {
     Saved(Result<(), String>),
     Ended(u128, TargetResult),
-    Read(OutputRequest, Option<OutputChunk>),
+    Read(FromExecutor),
 }
 
 struct RunningCommand {
@@ -62,6 +66,8 @@ pub(super) struct ExecutorTask {
     jobs: JoinSet<Job>,
     /// The commands by their nonces.
     running: BTreeMap<u128, RunningCommand>,
+    /// Where the daemon has the files of the last runs, by their nonces.
+    file_paths: BoundedMap<u128, PathBuf, QUEUE>,
 }
 
 impl ExecutorTask {
@@ -75,11 +81,15 @@ impl ExecutorTask {
             commands: Commands::default(),
             jobs: JoinSet::new(),
             running: BTreeMap::new(),
+            file_paths: BoundedMap::default(),
         }
     }
 
     /// Handles requests until their channel is closed. Commands that still run are killed then, and also if the future is dropped.
     pub(super) async fn run(mut self, mut requests: mpsc::Receiver<ToExecutor>, is_idle: watch::Sender<bool>) {
+        if let Some(folder) = &self.folder {
+            remove_leftovers(&folder.join(FILES_FOLDER));
+        }
         loop {
             tokio::select! {
                 request = requests.recv() => match request {
@@ -120,9 +130,7 @@ impl ExecutorTask {
         Ok(())
     }
 
-    fn handle_request(&mut self, request: ToExecutor) {
-        match request {
-            ToExecutor::Order(order) => {
+    fn handle_order(&mut self, order: Order) {
                 let (id, nonce) = (order.id, order.run.request.nonce);
                 if let Err(reason) = self.prepare() {
                     self.reply(FromExecutor::Report(RunReport { id, nonce, progress: Progress::declined(reason) }));
@@ -132,12 +140,30 @@ impl ExecutorTask {
                     executor.handle_order(order, &self.commands.allow, Clock::starting_now().now().wall);
                 }
             }
-            ToExecutor::ReadOutput(_) if self.jobs.len() >= MAX_JOBS => {}
+
+    fn handle_request(&mut self, request: ToExecutor) {
+        match request {
+            ToExecutor::Order(order) => self.handle_order(order),
+            ToExecutor::OrderWithFile(order, path) => {
+                self.file_paths.insert(order.run.request.nonce, path);
+                self.handle_order(order);
+            }
+            ToExecutor::ReadOutput(_) | ToExecutor::ReadOutputEnd(_) if self.jobs.len() >= MAX_JOBS => {}
             ToExecutor::ReadOutput(request) => {
                 // A command that has just started has no file yet.
                 let empty = self.running.contains_key(&request.nonce).then(OutputChunk::default);
                 let (store, OutputRequest { nonce, offset, .. }) = (self.store(), request);
-                self.jobs.spawn_blocking(move || Job::Read(request, store.and_then(|store| store.read(nonce, offset).ok()).or(empty)));
+                self.jobs.spawn_blocking(move || {
+                    let chunk = store.and_then(|store| store.read(nonce, offset).ok());
+                    Job::Read(FromExecutor::Output(request, chunk.or(empty)))
+                });
+            }
+            ToExecutor::ReadOutputEnd(nonce) => {
+                let store = self.store();
+                self.jobs.spawn_blocking(move || {
+                    let chunk = store.and_then(|store| store.read_end(nonce).ok());
+                    Job::Read(FromExecutor::OutputEnd(nonce, chunk))
+                });
             }
             ToExecutor::Rollout(reply) => {
                 if let Some(command) = self.running.get(&reply.nonce) {
@@ -158,7 +184,7 @@ impl ExecutorTask {
 
     fn handle_job(&mut self, job: Job) {
         match (job, &mut self.executor) {
-            (Job::Read(request, chunk), _) => self.reply(FromExecutor::Output(request, chunk)),
+            (Job::Read(reply), _) => self.reply(reply),
             (Job::Saved(result), Some((executor, _))) => executor.handle_saved(result),
             (Job::Ended(nonce, result), Some((executor, _))) => {
                 self.running.remove(&nonce);
@@ -190,11 +216,17 @@ impl ExecutorTask {
             spec.rollout.as_ref().map(|rollout| DaemonLink::new(order.id, nonce, rollout.service.clone(), self.replies.clone(), replies));
         self.running.insert(nonce, RunningCommand { stop: Arc::clone(&stop), rollout_replies });
         let (running, old_output): (Vec<u128>, _) = (self.running.keys().copied().collect(), store.clone());
+        let file = spec.file.clone().zip(self.folder.as_ref()).map(|(signed, folder)| FetchedFile {
+            signed,
+            source: self.file_paths.get(&nonce).cloned(),
+            copies: folder.join(FILES_FOLDER),
+            budget: self.budget.clone(),
+        });
         // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
             let _ = tokio::task::spawn_blocking(move || old_output.make_room(&running)).await;
-            let result = run_command(&order, &host, method, store, daemon, &stop).await;
+            let result = run_command(&order, &host, method, file, store, daemon, &stop).await;
             tracing::info!(run = %order.id, state = result.end.name(), exit_status = result.end.exit_status(), "a command has ended");
             Job::Ended(nonce, result)
         });
@@ -247,6 +279,9 @@ mod tests {
             .with::<FromExecutor>("Reply")
             .with_added_variant("FromExecutor::Rollout", "only for a rollout, which needs the feature v0-1-3")
             .with_added_variant("ToExecutor::Rollout", "only as the reply to that")
+            .with_added_variant("ToExecutor::OrderWithFile", "an older service refuses the offer of such a run")
+            .with_added_variant("ToExecutor::ReadOutputEnd", "an older service refuses the offer of such a run")
+            .with_added_variant("FromExecutor::OutputEnd", "only as the reply to that")
             .assert_unchanged();
     }
 }

@@ -12,6 +12,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::run::{End, OutputSummary, RunId, TargetResult};
 use hivemind_core::wire::run_order::{OutputChunk, RunQuestion, RunResponse};
+use hivemind_records::internal::Piece;
 
 /// How long a node may wait for a change of a run.
 const WAIT: Duration = Duration::from_secs(30);
@@ -61,6 +62,11 @@ pub(super) async fn change(http: &HttpClient, command: &RunCommand) -> Result<Ru
         _ => return Err(ClientError::NeedsNode),
     };
     http.call::<model::RunRef>(&request).await?.id.parse().map_err(|_| ClientError::OutcomeUnknown)
+}
+
+pub(super) async fn put_piece(http: &HttpClient, upload: u128, piece: Piece) -> Result<u64, ClientError> {
+    let body = model::UploadPiece::new(piece.size, piece.offset, BASE64.encode(&piece.bytes));
+    Ok(http.call::<model::UploadProgress>(&routes::upload(upload).post().json(&body)).await?.received)
 }
 
 pub(super) async fn wait(http: &HttpClient, id: RunId) -> Result<BTreeMap<NodeName, TargetResult>, ClientError> {

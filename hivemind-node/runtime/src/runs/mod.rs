@@ -1,8 +1,10 @@
 //! Runs the commands of this host, in the node or in the root service, and is the client for runs.
 
 mod agent;
+mod checked_copy;
 mod client;
 mod command;
+mod download;
 mod executor_message;
 mod executor_task;
 mod http;
@@ -12,6 +14,8 @@ mod published_labels;
 mod rollout;
 mod root_service;
 mod signing_key;
+mod transfers;
+pub(crate) mod upload;
 
 pub use crate::commands::{Call, Commands};
 pub(crate) use agent::{AgentInputs, spawn_agent};

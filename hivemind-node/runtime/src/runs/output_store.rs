@@ -7,7 +7,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::PathBuf;
 
 use hivemind_core::keys::Hasher;
-use hivemind_core::wire::run::{MAX_EXCERPT_BYTES, OutputSummary};
+use hivemind_core::wire::run::{KEPT_OUTPUT_BYTES, MAX_EXCERPT_BYTES, OutputSummary};
 use hivemind_core::wire::run_order::{MAX_CHUNK_BYTES, OutputChunk};
 use hivemind_storage::internal::{DiskBudget, DiskUse};
 use tokio::sync::mpsc;
@@ -68,6 +68,11 @@ impl OutputStore {
         file.seek(SeekFrom::Start(offset.min(total)))?;
         file.take(total.saturating_sub(offset).min(MAX_CHUNK_BYTES as u64)).read_to_end(&mut bytes)?;
         Ok(OutputChunk { bytes: bytes.into(), total })
+    }
+
+    /// The part that the voters can keep.
+    pub(super) fn read_end(&self, nonce: u128) -> io::Result<OutputChunk> {
+        self.read(nonce, fs::metadata(self.path(nonce))?.len().saturating_sub(KEPT_OUTPUT_BYTES))
     }
 
     /// Removes the oldest files above the limits, except those of the `running` commands.

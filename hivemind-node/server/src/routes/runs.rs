@@ -6,6 +6,7 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
+use hivemind_client::internal::{Piece, requests};
 use hivemind_client::ClientError;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target};
@@ -13,8 +14,8 @@ use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::host_selector::{BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL};
-use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunId, SignedRun, TargetState};
-use hivemind_core::wire::run_order::{KnownHost, QuestionError};
+use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunFile, RunFileError, RunId, SignedRun, TargetState};
+use hivemind_core::wire::run_order::{KnownHost, MAX_CHUNK_BYTES, QuestionError};
 use hivemind_runtime::runs::input::chosen_folder;
 use hivemind_runtime::runs::{RunClient, RunClientError};
 use tokio::time::timeout;
@@ -33,6 +34,7 @@ use crate::request_context::{RequestContext, bad_body};
 const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
 
 const RUN: Parameter = Parameter::in_path("run", "The id of a run: `1.4711`.", &[Rule::Pattern(r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$")]);
+const UPLOAD: Parameter = Parameter::in_path("upload", "32 random hexadecimal digits that the sender chooses.", &[Rule::Pattern("^[0-9a-f]{32}$")]);
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read_records::<model::DescribedHosts>(
@@ -82,6 +84,20 @@ pub(super) const ROUTES: &[Route] = &[
         .path_parameters(&[RUN, MEMBER_NAME])
         .parameters(&[])
         .handled(&WithQuery(|request, query| Box::pin(output(request, query)))),
+    Operation::read_records::<model::SentFilePart>("/api/v1/runs/{run}/file", "getRunFile", "A part of the file of a run that has not ended")
+        .right(Right::Write)
+        .path_parameters(&[RUN])
+        .parameters(&[])
+        .handled(&WithQuery(|request, query| Box::pin(file(request, query)))),
+    Operation::write_records::<model::UploadProgress>(Method::Post, "/api/v1/uploads/{upload}", "uploadPiece", "Add a piece to the file for a run")
+        .path_parameters(&[UPLOAD])
+        .parameters(&[])
+        .batch_json::<model::UploadPiece>()
+        .handled_by(|request| Box::pin(upload(request))),
+    Operation::write_records::<model::UploadProgress>(Method::Delete, "/api/v1/uploads/{upload}", "discardUpload", "Delete an upload, unless an open run has it")
+        .path_parameters(&[UPLOAD])
+        .parameters(&[])
+        .handled_by(|request| Box::pin(discard(request))),
 ];
 
 fn run_client(request: &RequestContext) -> RunClient {
@@ -139,6 +155,9 @@ async fn send(request: &RequestContext) -> Result<Response, ApiError> {
     if run.request.spec.rollout.is_some() {
         request.require_feature(V0_1_3, "a rollout")?;
     }
+    if run.request.spec.file.is_some() || run.request.spec.keeps_output {
+        request.require_feature(V0_1_3, "a run with a file or with kept output")?;
+    }
     let id = change(request, client.send(run, targets)).await?;
     request.respond(&view, &model::RunRef { id: id.to_string() })
 }
@@ -162,6 +181,41 @@ async fn output(request: &RequestContext, query: &OutputQuery) -> Result<Respons
     let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
     let chunk = in_time(request, client.output(run_id(request)?, host, query.known_bytes)).await?;
     request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
+}
+
+async fn file(request: &RequestContext, query: &OutputQuery) -> Result<Response, ApiError> {
+    let access = RegionAccess::new(request);
+    // A target may read the file without a grant, but its clients may not.
+    access.require_write(StreamName::new(RUNS_STREAM).expect("a valid name")).await?;
+    let read = requests::ReadRunFile { id: run_id(request)?, offset: query.known_bytes, max: MAX_CHUNK_BYTES as u64 };
+    let mut part = model::SentFilePart::default();
+    part.base64 = STANDARD.encode(access.read(read).await?);
+    request.respond(&*request.view()?, &part)
+}
+
+async fn upload(request: &RequestContext) -> Result<Response, ApiError> {
+    let model::UploadPiece { size, offset, base64, .. } = request.body()?;
+    if size > RunFile::MAX_BYTES {
+        return Err(ApiError::new(ApiErrorKind::TooLarge, format!("cannot take the file: {}", RunFileError::TooLarge(size))));
+    }
+    let piece = Piece { size, offset, bytes: STANDARD.decode(base64).map_err(bad_body)?.into() };
+    if !piece.is_valid(RunFile::MAX_BYTES) {
+        return Err(bad_body("a piece has 1 to 512 KiB, and ends within `size`; only the last one can be smaller"));
+    }
+    let mut progress = model::UploadProgress::default();
+    progress.received = RegionAccess::new(request).propose(requests::UploadRunFile { upload: upload_id(request)?, piece }).await?;
+    request.respond(&*request.view()?, &progress)
+}
+
+async fn discard(request: &RequestContext) -> Result<Response, ApiError> {
+    RegionAccess::new(request).propose(requests::DiscardRunFile { upload: upload_id(request)? }).await?;
+    request.respond(&*request.view()?, &model::UploadProgress::default())
+}
+
+fn upload_id(request: &RequestContext) -> Result<u128, ApiError> {
+    let text = request.path_parameter(0);
+    let id = u128::from_str_radix(text, 16).ok().filter(|id| format!("{id:032x}") == text);
+    id.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "the id of an upload has 32 characters of 0-9 and a-f"))
 }
 
 /// It has the variables and the input of the command.
@@ -200,6 +254,10 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
     let mut detail = model::DescribedRunDetail::from(described_run(&summary));
     detail.targets = targets.into_iter().map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker)).collect();
     detail.unreachable = unreachable.as_deref().map(names_of);
+    if summary.spec().file.is_some() && !summary.has_ended() {
+        let received = RegionAccess::new(request).read(requests::ReceivedBytes { id }).await?;
+        detail.received = received.into_iter().map(|(host, bytes)| (host.to_string(), bytes)).collect();
+    }
     detail.next = through;
     detail.more = has_more;
     request.respond(&view, &detail)
@@ -270,7 +328,17 @@ fn host_json(KnownHost { name, is_reachable, description }: KnownHost) -> model:
 fn described_run(run: &RunSummary) -> model::DescribedRun {
     let mut described = model::DescribedRun::from(run_json(run));
     described.rollout = run.spec().rollout.as_ref().map(|rollout| rollout.service.clone());
+    described.file = run.spec().file.as_ref().map(file_json);
+    described.keeps_output = run.spec().keeps_output;
     described
+}
+
+fn file_json(file: &RunFile) -> model::SentFile {
+    let mut sent = model::SentFile::default();
+    sent.name = file.name().to_owned();
+    sent.bytes = file.bytes();
+    sent.sha256 = file.hash().to_string();
+    sent
 }
 
 fn run_json(run: &RunSummary) -> model::Run {

@@ -142,7 +142,6 @@ pub fn to_error(refusal: Refusal) -> Result<RegionError, Refusal> {
         Refusal::Run(error) => RegionError::Run(error),
         Refusal::LostRecords(reason) => RegionError::InvalidSubject { text: LOST.into(), reason: reason.to_string() },
         Refusal::Forbidden(reason) => RegionError::InvalidSubject { text: FORBIDDEN.into(), reason: reason.to_string() },
-        #[allow(unreachable_patterns, reason = "for the variants of later releases")]
         newer => return Err(newer),
     })
 }

@@ -1,0 +1,125 @@
+//! Passes the file of a run between its targets on one ship. Each stream of the connection has one request and its [`Share`].
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_core::ids::PublicKey;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_records::internal::Piece;
+use quinn::{Connection, SendStream};
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::enrollment_client::EnrollmentClient;
+use super::protocol::{EnrollmentRequest, PieceRequest, receive_message, send_message};
+use crate::handle::NodeHandle;
+use crate::handle::run_files::LocalFile;
+
+/// The maximum time for one piece within a site.
+const PIECE_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_SHARE_BYTES: usize = 2 * Piece::MAX_BYTES as usize;
+
+/// What another host has of a file, from an offset on.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Share {
+    Nothing,
+    /// It fetches these bytes from the voters.
+    Coming,
+    Piece(Bytes),
+}
+
+/// The connections of one download to the other hosts of its ship.
+#[derive(Default)]
+pub(crate) struct FilePeers {
+    connections: BTreeMap<PublicKey, Connection>,
+    /// The last host with a useful answer. It is asked first.
+    source: Option<PublicKey>,
+}
+
+impl FilePeers {
+    /// Returns the first answer that is not [`Share::Nothing`]. A host ashore has no peers.
+    pub(crate) async fn ask(&mut self, node: &NodeHandle, file: &LocalFile, offset: u64) -> Share {
+        let Some(view) = node.view().filter(|view| view.cluster_state.is_aboard(view.node)) else { return Share::Nothing };
+        let mut peers: Vec<&MemberInfo> = view.members().collect();
+        peers.retain(|peer| peer.site() == view.site() && peer.node != view.node && view.is_reachable(peer.node));
+        peers.sort_by_key(|peer| Some(peer.key) != self.source);
+        let request = EnrollmentRequest::RunFile(PieceRequest { nonce: file.nonce(), proof: file.offer.proof.clone(), offset });
+        for peer in peers {
+            if let Ok(Some(share)) = timeout(PIECE_TIMEOUT, self.ask_one(node, peer, &request)).await
+                && share != Share::Nothing
+            {
+                self.source = Some(peer.key);
+                return share;
+            }
+        }
+        Share::Nothing
+    }
+
+    async fn ask_one(&mut self, node: &NodeHandle, peer: &MemberInfo, request: &EnrollmentRequest) -> Option<Share> {
+        // Only a connection that answers is put back.
+        let connection = match self.connections.remove(&peer.key) {
+            Some(connection) if connection.close_reason().is_none() => connection,
+            _ => connect(node, peer).await?,
+        };
+        let (mut send, mut receive) = connection.open_bi().await.ok()?;
+        send_message(&mut send, request).await.ok()?;
+        let bytes = receive.read_to_end(MAX_SHARE_BYTES).await.ok()?;
+        self.connections.insert(peer.key, connection);
+        codec::decode::<Share, MAX_SHARE_BYTES>(&bytes).ok()
+    }
+}
+
+async fn connect(node: &NodeHandle, peer: &MemberInfo) -> Option<Connection> {
+    let client = EnrollmentClient::member(&node.identity()).ok()?;
+    for address in &peer.addresses {
+        if let Some(connection) = client.connect_to_member(*address, peer.key).await {
+            return Some(connection);
+        }
+    }
+    None
+}
+
+/// Answers the member with this key, until it closes the connection or is not a member any more.
+pub(super) async fn share_files(
+    node: &NodeHandle,
+    key: PublicKey,
+    connection: &Connection,
+    mut request: PieceRequest,
+    mut send: SendStream,
+) -> Option<()> {
+    loop {
+        let asker = node.view()?.cluster_state.member_by_key(&key)?.name.clone();
+        let share = match node.run_files.get(request.nonce) {
+            Some(file) if request.proof.proves(&asker, &file.offer.run.request.targets) => {
+                // In the other order, the last piece could arrive and end the turn between the two reads.
+                let has_turn = file.has_turn.load(Ordering::SeqCst);
+                match file.read(request.offset).await {
+                    Ok(bytes) if !bytes.is_empty() => Share::Piece(bytes),
+                    Ok(_) if has_turn => Share::Coming,
+                    _ => Share::Nothing,
+                }
+            }
+            _ => Share::Nothing,
+        };
+        timeout(PIECE_TIMEOUT, send_message(&mut send, &share)).await.ok()?.ok()?;
+
+        let (next_send, mut receive) = connection.accept_bi().await.ok()?;
+        let next: EnrollmentRequest = timeout(PIECE_TIMEOUT, receive_message(&mut receive)).await.ok()?.ok()?;
+        let EnrollmentRequest::RunFile(next) = next else { return None };
+        request = next;
+        send = next_send;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_shares_is_as_released() {
+        hivemind_types::testing::Format::new("file-share", 1_u8).with::<Share>("Share").assert_unchanged();
+    }
+}

@@ -1,0 +1,188 @@
+//! Fetches the file of a run, and finds out how long this host must keep it.
+//!
+//! On a ship, one target at a time has the *turn* to fetch from the voters. The others copy each piece from it, so any of them can
+//! continue. A host first claims the turn, and then asks the others once more. Of two that claim it together, at least one sees the
+//! other and gives way. A failed request ends the turn, so a host with a broken link holds up no other.
+
+use std::future::pending;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_client::internal::{Requests as _, cross, requests};
+use hivemind_client::{ClientError, Consistency};
+use hivemind_core::ids::NodeName;
+use hivemind_core::view::View;
+use hivemind_core::wire::region::RegionName;
+use hivemind_records::internal::PieceSize;
+use hivemind_supervisor::Backoff;
+use thiserror::Error;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::enroll::{FilePeers, Share};
+use crate::handle::NodeHandle;
+use crate::handle::run_files::LocalFile;
+
+/// The pause while another host fetches, or the link is down. It is random, so that two hosts do not give way to each other for ever.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_millis(500)).with_jitter(50, 150);
+/// After this time, a host with the turn asks the others again. One with more of the file may have returned.
+const TURN_TIME: Duration = Duration::from_secs(10);
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The pauses between the questions whether the file is still needed.
+const CHECKS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
+
+/// Why a host refuses a run with a file.
+#[derive(Debug, Error)]
+pub(super) enum DownloadError {
+    #[error("this host has no room for the file, which needs twice its size; free space on the disk of its data folder")]
+    NoRoom,
+    #[error("this host cannot store the file: {0}")]
+    Disk(io::Error),
+    #[error("this host cannot fetch the file: {0}")]
+    Refused(ClientError),
+}
+
+impl From<io::Error> for DownloadError {
+    fn from(error: io::Error) -> Self {
+        if error.kind() == io::ErrorKind::StorageFull { DownloadError::NoRoom } else { DownloadError::Disk(error) }
+    }
+}
+
+/// Whether a request can reach the voters. Others would only add to what a ship offers to its dead link.
+pub(super) fn has_link(view: &View) -> bool {
+    !view.cluster_state.is_aboard(view.node) || view.home_voter_of(view.node).is_some()
+}
+
+/// Whether a request is worth repeating. A ship can get an offer before it learns of the feature.
+pub(super) fn can_pass(error: &ClientError) -> bool {
+    error.is_temporary() || *error == ClientError::Unsupported
+}
+
+/// Returns when the file has its signed length. The executor checks the hash.
+pub(super) async fn fetch(node: &NodeHandle, file: &Arc<LocalFile>) -> Result<(), DownloadError> {
+    let (length, lengths) = watch::channel(file.open(node.disk_budget.clone()).await?);
+    let mut download = Download { node, file, length, size: PieceSize::default() };
+    tokio::select! {
+        result = download.run() => result,
+        () = report_progress(node, file, lengths) => unreachable!("the download has the sender"),
+    }
+}
+
+struct Download<'a> {
+    node: &'a NodeHandle,
+    file: &'a Arc<LocalFile>,
+    length: watch::Sender<u64>,
+    size: PieceSize,
+}
+
+impl Download<'_> {
+    fn length(&self) -> u64 {
+        *self.length.borrow()
+    }
+
+    fn missing(&self) -> u64 {
+        self.file.signed.bytes().saturating_sub(self.length())
+    }
+
+    async fn run(&mut self) -> Result<(), DownloadError> {
+        let mut peers = FilePeers::default();
+        while self.missing() > 0 {
+            let share = peers.ask(self.node, self.file, self.length()).await;
+            let wants_turn = share == Share::Nothing && self.node.view().is_some_and(|view| has_link(&view));
+            let had_claimed = self.file.has_turn.swap(wants_turn, Ordering::SeqCst);
+            if let Share::Piece(bytes) = share {
+                self.append(bytes).await?;
+            } else if !wants_turn {
+                sleep(PAUSES.delay_after(1)).await;
+            } else if had_claimed {
+                self.take_turn().await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn take_turn(&mut self) -> Result<(), DownloadError> {
+        let region = self.node.region(RegionName::GLOBAL);
+        let start = Instant::now();
+        while self.missing() > 0 && start.elapsed() < TURN_TIME {
+            let max = self.size.bytes().min(self.missing());
+            let request = region.read(requests::ReadRunFile { id: self.file.offer.id, offset: self.length(), max }, Consistency::Stale);
+            match cross(&mut self.size, max, request).await {
+                Ok(bytes) => self.append(bytes).await?,
+                Err(error) if can_pass(&error) => {
+                    self.file.has_turn.store(false, Ordering::SeqCst);
+                    sleep(PAUSES.delay_after(1)).await;
+                    break;
+                }
+                Err(error) => return Err(DownloadError::Refused(error)),
+            }
+        }
+        Ok(())
+    }
+
+    async fn append(&self, bytes: Bytes) -> io::Result<()> {
+        self.length.send_replace(self.file.append(bytes, self.node.disk_budget.clone()).await?);
+        Ok(())
+    }
+}
+
+async fn report_progress(node: &NodeHandle, file: &LocalFile, mut lengths: watch::Receiver<u64>) {
+    while lengths.changed().await.is_ok() {
+        sleep(REPORT_INTERVAL).await;
+        let bytes = *lengths.borrow_and_update();
+        report(node, file, bytes).await;
+    }
+}
+
+async fn report(node: &NodeHandle, file: &LocalFile, bytes: u64) {
+    node.wait_for_view(has_link).await;
+    let report = requests::ReportReceived { id: file.offer.id, host: node.status().machine.name, bytes };
+    // It is only for people, and no decision depends on it.
+    let _ = node.region(RegionName::GLOBAL).propose(report).await;
+}
+
+/// Returns when no host needs this whole file any more.
+pub(super) async fn keep(node: &NodeHandle, file: &LocalFile) {
+    let report_end = async {
+        // Most commands have ended by then, and need no report.
+        sleep(REPORT_INTERVAL).await;
+        report(node, file, file.signed.bytes()).await;
+        pending::<()>().await;
+    };
+    tokio::select! {
+        () = report_end => {}
+        () = until_unneeded(node, file) => {}
+    }
+}
+
+/// Returns when the run has ended on this host and its ship, or has expired. After that, no host starts its command.
+pub(super) async fn until_unneeded(node: &NodeHandle, file: &LocalFile) {
+    let region = node.region(RegionName::GLOBAL);
+    let mut pauses = CHECKS;
+    while node.wall_time() <= file.offer.run.request.expires() {
+        if timeout(pauses.next_delay(), file.ended.notified()).await.is_ok() {
+            pauses.reset();
+            continue;
+        }
+        let Ok(Some(view)) = timeout(CHECKS.delay_after(u32::MAX), node.wait_for_view(has_link)).await else { continue };
+        let mut hosts = hosts_aboard(&view);
+        hosts.push(node.status().machine.name);
+        // A voter that lags would not know the run.
+        if region.read(requests::IsRunOpen { id: file.offer.id, hosts }, Consistency::Latest).await == Ok(false) {
+            return;
+        }
+    }
+}
+
+/// The other hosts of this ship, also those that are down.
+fn hosts_aboard(view: &View) -> Vec<NodeName> {
+    if !view.cluster_state.is_aboard(view.node) {
+        return Vec::new();
+    }
+    let absent = view.cluster_state.absent_hosts().values().map(|host| &*host.member);
+    let others = view.members().chain(absent).filter(|host| host.site() == view.site() && host.node != view.node);
+    others.map(|host| host.name.clone()).collect()
+}
