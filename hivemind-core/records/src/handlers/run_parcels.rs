@@ -1,4 +1,4 @@
-//! What a region keeps for runs besides their states, and who may write and read it.
+//! What a region keeps for runs besides their states, and the rights on it.
 //!
 //! | parcel | written by | read by | ends |
 //! |---|---|---|---|

@@ -116,7 +116,7 @@ impl LocalFile {
         .await
     }
 
-    /// The next piece. It is empty if this host has no more.
+    /// The next piece. It is empty at the end of what has arrived.
     pub(crate) async fn read(self: &Arc<Self>, offset: u64) -> io::Result<Bytes> {
         self.on_disk(move |file| {
             let mut content = File::open(file.path())?;

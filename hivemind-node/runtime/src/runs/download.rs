@@ -30,9 +30,10 @@ use crate::handle::run_files::LocalFile;
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_millis(500)).with_jitter(50, 150);
 /// After this time, a host with the turn asks the others again. One with more of the file may have returned.
 const TURN_TIME: Duration = Duration::from_secs(10);
-const REPORT_INTERVAL: Duration = Duration::from_secs(5);
-/// The pauses between the questions whether the file is still needed.
-const CHECKS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
+/// The pauses between the reports of progress. A long download has a slow link, on which their bytes count.
+const REPORTS: Backoff = Backoff::new(Duration::from_secs(3), Duration::from_secs(20));
+/// The pauses between the questions whether the file is still needed. A target that is down can keep a run open for weeks.
+const CHECKS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(300));
 
 /// Why a host refuses a run with a file.
 #[derive(Debug, Error)]
@@ -130,8 +131,9 @@ impl Download<'_> {
 }
 
 async fn report_progress(node: &NodeHandle, file: &LocalFile, mut lengths: watch::Receiver<u64>) {
+    let mut pauses = REPORTS;
     while lengths.changed().await.is_ok() {
-        sleep(REPORT_INTERVAL).await;
+        sleep(pauses.next_delay()).await;
         let bytes = *lengths.borrow_and_update();
         report(node, file, bytes).await;
     }
@@ -148,7 +150,7 @@ async fn report(node: &NodeHandle, file: &LocalFile, bytes: u64) {
 pub(super) async fn keep(node: &NodeHandle, file: &LocalFile) {
     let report_end = async {
         // Most commands have ended by then, and need no report.
-        sleep(REPORT_INTERVAL).await;
+        sleep(REPORTS.delay_after(1)).await;
         report(node, file, file.signed.bytes()).await;
         pending::<()>().await;
     };
@@ -160,24 +162,35 @@ pub(super) async fn keep(node: &NodeHandle, file: &LocalFile) {
 
 /// Returns when the run has ended on this host and its ship, or has expired. After that, no host starts its command.
 pub(super) async fn until_unneeded(node: &NodeHandle, file: &LocalFile) {
-    let region = node.region(RegionName::GLOBAL);
     let mut pauses = CHECKS;
-    while node.wall_time() <= file.offer.run.request.expires() {
+    loop {
         if timeout(pauses.next_delay(), file.ended.notified()).await.is_ok() {
             pauses.reset();
-            continue;
-        }
-        let Ok(Some(view)) = timeout(CHECKS.delay_after(u32::MAX), node.wait_for_view(has_link)).await else { continue };
-        let mut hosts = hosts_aboard(&view);
-        hosts.push(node.status().machine.name);
-        // A voter that lags would not know the run.
-        if region.read(requests::IsRunOpen { id: file.offer.id, hosts }, Consistency::Latest).await == Ok(false) {
+        } else if !is_needed(node, file).await {
             return;
         }
     }
 }
 
-/// The other hosts of this ship, also those that are down.
+/// Waits for the next contact, because a long pause could miss each short one.
+async fn is_needed(node: &NodeHandle, file: &LocalFile) -> bool {
+    let region = node.region(RegionName::GLOBAL);
+    while node.wall_time() <= file.offer.run.request.expires() {
+        if let Some(view) = node.view().filter(|view| has_link(view)) {
+            let mut hosts = hosts_aboard(&view);
+            hosts.push(node.status().machine.name);
+            // A voter that lags would not know the run.
+            match region.read(requests::IsRunOpen { id: file.offer.id, hosts }, Consistency::Latest).await {
+                Err(error) if can_pass(&error) => {}
+                answer => return answer != Ok(false),
+            }
+        }
+        sleep(CHECKS.delay_after(1)).await;
+    }
+    false
+}
+
+/// The other hosts of this ship, whether they run or not.
 fn hosts_aboard(view: &View) -> Vec<NodeName> {
     if !view.cluster_state.is_aboard(view.node) {
         return Vec::new();
