@@ -31,8 +31,9 @@ use crate::wire::target_tree::TargetTree;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The same while a command runs on a ship, whose link may be metered. The host sends its result without a step.
 const RETRY_DELAY_ABOARD: Duration = Duration::from_secs(8);
-/// A host answers an offer only when it has the file. Offers of a larger command than this, in bytes, would take much of its link meanwhile.
-const SMALL_OFFER_BYTES: usize = 2 << 10;
+/// The delay between the later offers while a host of a ship fetches the file. It answers by itself when it has that.
+/// A cut may have swallowed all earlier offers, so one must fit into a short contact.
+const FETCHING_DELAY: Duration = Duration::from_secs(12);
 /// Up to this many steps for one neighborhood need no relay.
 const MAX_DIRECT: usize = 3;
 /// After this many attempts without an answer, the next target gets the offer too.
@@ -207,10 +208,16 @@ impl Dispatcher {
                 }
                 if attempts.next <= now {
                     due.insert(node, DueStep { host, step, attempts: attempts.count });
-                    let is_running = *state == TargetState::Running && kills.is_none();
-                    let is_costly = step == Step::Offer && spec.file.is_some() && spec.size() > SMALL_OFFER_BYTES;
-                    let first_delay = if (is_running || is_costly) && view.cluster_state.is_aboard(node) { RETRY_DELAY_ABOARD } else { RETRY_DELAY };
-                    let delay = first_delay * (1 << attempts.count.min(2)) + link.round_trip;
+                    let is_aboard = view.cluster_state.is_aboard(node);
+                    let runs_aboard = *state == TargetState::Running && kills.is_none() && is_aboard;
+                    let first_delay = if runs_aboard { RETRY_DELAY_ABOARD } else { RETRY_DELAY };
+                    let mut delay = first_delay * (1 << attempts.count.min(2)) + link.round_trip;
+                    // Only the home voter sends the offer. Any other must be ready for the moment when the ship turns to it.
+                    let is_home_voter = is_aboard && view.sender_to(node, ctx.node) == Some(ctx.node);
+                    let fetches_aboard = step == Step::Offer && spec.file.is_some() && is_home_voter;
+                    if fetches_aboard && attempts.count >= MAX_EXCLUSIVE_OFFERS {
+                        delay = FETCHING_DELAY;
+                    }
                     attempts = Attempts { step, count: attempts.count + 1, sent_at: now, next: now + delay };
                 }
                 free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);

@@ -56,6 +56,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/streams/{stream}/consumers/{consumer}/extend", r#"{"revisions":[1]}"#),
         ("/api/v1/host/queue/{stream}", r#"{"records":[{"subject":"eu.created"}]}"#),
         ("/api/v1/runs", &same_run),
+        ("/api/v1/uploads/{upload}", r#"{"size":1,"offset":0,"base64":"AA=="}"#),
         ("/api/v1/host/instances/{id}/register", r#"{"name":"web"}"#),
         ("/api/v1/host/instances/{id}/report", r#"{"status":"passing"}"#),
         ("/api/v1/transactions", r#"{"steps":[{"action":"set","key":"a","value":"1"}]}"#),
@@ -90,6 +91,7 @@ async fn every_operation_matches_the_openapi_document() {
                 .replace("{registered}", "dm")
                 .replace("{instance}", "host1")
                 .replace("{run}", &run.to_string())
+                .replace("{upload}", &"7".repeat(32))
                 .replace("{copy}", "65537-1-1")
                 .replace("{id}", "a")
                 .replace("{session}", session["id"].as_str().unwrap_or_default())
@@ -109,11 +111,22 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
             }
-            let is_of_records =
-                ["kv", "streams", "sessions", "transactions", "purge", "renew", "losses", "date", "host/queue", "host/set-aside"]
-                    .iter()
-                    .any(|name| path.starts_with(&format!("/api/v1/{name}")))
-                    || is_of_registry;
+            let is_of_records = [
+                "kv",
+                "streams",
+                "sessions",
+                "transactions",
+                "purge",
+                "renew",
+                "losses",
+                "date",
+                "uploads",
+                "host/queue",
+                "host/set-aside",
+            ]
+            .iter()
+            .any(|name| path.starts_with(&format!("/api/v1/{name}")))
+                || is_of_registry;
             if is_of_records && !is_of_registry {
                 // Another operation may have deleted them.
                 for needed in ["/api/v1/streams/orders", "/api/v1/streams/orders/consumers/billing", "/api/v1/kv/settings/colour"] {
@@ -155,8 +168,8 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(response.problem(), ApiErrorKind::Conflict);
                 continue;
             }
-            if path.contains("/output/") {
-                // The host allows no commands.
+            if path.contains("/output/") || path.ends_with("/file") {
+                // The host allows no commands, and the run has no file.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
                 continue;
             }
@@ -219,7 +232,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 169);
+    assert_eq!(operations, 172);
 }
 
 #[test]

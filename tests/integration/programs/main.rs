@@ -60,6 +60,7 @@ mod removed_files;
 mod retries;
 mod roles;
 mod rollouts;
+mod run_files;
 mod runs;
 mod salvage;
 mod saved_files;

@@ -26,6 +26,12 @@ fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
     machine.sh(&manual_steps().replace("PUBLIC_KEY", key.trim()));
     assert_prints("-- sh -c 'touch /etc/outside-the-sandbox && id -un'", 0, "web1 | root");
     assert_prints("--user nobody -- sh -c 'id -un > /dev/stderr'", 0, "web1 | nobody");
+    assert_prints(
+        "--user nobody --file /etc/passwd -- sh -c 'cmp /etc/passwd $HIVEMIND_FILE && stat -c %U%a $HIVEMIND_FILE'",
+        0,
+        "| nobody700",
+    );
+    machine.sh("! ls /var/tmp/hivemind-*");
     // A static program crashes if glibc asks this module for a user.
     machine.sh("echo 'passwd: files systemd' > /etc/nsswitch.conf");
     assert_prints("--user unknown -- true", 1, "no user unknown");

@@ -16,6 +16,7 @@ use crate::request::retry::RequestStep;
 use crate::request::transaction::Transaction;
 use crate::request::{NeededRight, Operation, Refusal, Rules, wire};
 use crate::state::data::RegionData;
+use crate::state::parcels;
 
 fn denied(error: impl Into<Refusal>) -> GroupOutcome {
     GroupOutcome::Denied { result: wire::encode_result(Err(error.into())).into() }
@@ -168,7 +169,9 @@ impl<'a> Admission<'a> {
                 run_parcels::check_room(self.data, &self.room, piece).map_err(denied)
             }
             Operation::DiscardRunFile { .. } => access.check(Right::Write, RUNS_STREAM).map_err(denied),
-            Operation::ReportReceived { host, .. } | Operation::KeepOutput { host, .. } if !access.is_member(|member| member.name == *host) => {
+            Operation::ReportReceived { host, .. } | Operation::KeepOutput { host, .. }
+                if !access.is_member(|member| member.name == *host) =>
+            {
                 Err(GroupOutcome::Invalid)
             }
             Operation::KeepOutput { piece, .. } if !piece.is_valid(run_parcels::MAX_OUTPUT_PARCEL) => Err(GroupOutcome::Invalid),

@@ -14,7 +14,7 @@ use crate::model::{
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::KeyRights;
-use crate::request::queries::{BodyPiece, IsFetchUseful, IsRunOpen, KeptOutput, ReadRunFile, ReceivedBytes, QueueCredentials, StartPage};
+use crate::request::queries::{BodyPiece, IsFetchUseful, IsRunOpen, KeptOutput, QueueCredentials, ReadRunFile, ReceivedBytes, StartPage};
 use crate::request::reply_parts::PageStart;
 use crate::request::runs::RunQuery;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
@@ -217,11 +217,11 @@ impl<'a> Reader<'a> {
             Query::Newest { stream, filter, prefix, after, limit } => {
                 let instances = instance_filter(stream, filter);
                 let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
-                let found = Records { instances: instances.as_ref(), ..Records::new(*limit, is_visible) };
+                let found = Records { instances: instances.as_ref(), ..Records::new(*limit, self.page_bytes, is_visible) };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
-                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, self.page_bytes, is_visible), at)? {
+                match self.newest(stream, (filter, prefix), after.as_ref(), found, at)? {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
@@ -237,10 +237,10 @@ impl<'a> Reader<'a> {
             Query::Records { stream, filter, from, limit, wait } => {
                 let instances = instance_filter(stream, filter);
                 let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
-                let found = Records { instances: instances.as_ref(), follows_changes: true, ..Records::new(*limit, is_visible) };
+                let found = Records { instances: instances.as_ref(), follows_changes: true, ..Records::new(*limit, self.page_bytes, is_visible) };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
-                match self.records(stream, filter, from, Records::new(*limit, self.page_bytes, is_visible), *wait && may_wait)? {
+                match self.records(stream, filter, from, found, *wait && may_wait)? {
                     None => return Ok(None),
                     Some(Search::Ended(answer)) => answer,
                     Some(Search::Paused(last)) => {
@@ -287,7 +287,9 @@ impl<'a> Reader<'a> {
             &mut Query::FollowRun { id, after, wait } => {
                 return Ok(self.data.runs.answer(&RunQuery::Run { id, after, wait }, may_wait)?.map(Reply::Runs));
             }
-            Query::ReadRunFile { id, offset, max } => Reply::to::<ReadRunFile>(&run_parcels::read_file(self.data, *id, *offset, *max, access)?),
+            Query::ReadRunFile { id, offset, max } => {
+                Reply::to::<ReadRunFile>(&run_parcels::read_file(self.data, *id, *offset, *max, access)?)
+            }
             Query::IsRunOpen { id, hosts } => Reply::to::<IsRunOpen>(&run_parcels::is_open(self.data, *id, hosts, access)?),
             Query::ReceivedBytes { id } => Reply::to::<ReceivedBytes>(&run_parcels::received(self.data, *id)?),
             Query::KeptOutput { id, host } => Reply::to::<KeptOutput>(&run_parcels::kept_output(self.data, *id, host)?),

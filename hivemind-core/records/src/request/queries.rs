@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES};
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::run_order::OutputChunk;
-use hivemind_types::ids::NodeName;
 
 use self::QueryRetry::{Never, WithQuorum};
 use super::browse::{ChangeQuery, Changes, Folder};

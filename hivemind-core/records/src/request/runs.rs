@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::{Access, AccessError};
-use super::features::{NONE, ROLLOUTS, PIECES};
+use super::features::{NONE, PIECES, ROLLOUTS};
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.

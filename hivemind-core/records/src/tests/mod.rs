@@ -20,6 +20,7 @@ mod repairs;
 mod retention;
 mod retries;
 mod room;
+mod run_parcels;
 mod salvage;
 mod sessions;
 mod streams;

@@ -138,7 +138,8 @@ impl HostSelector {
             (self.names.is_empty() || exact.contains(name) || patterns.iter().any(|pattern| matches(pattern, name)))
                 && has_one(&self.roles, &host.roles)
                 && has_one(&self.services, &host.services)
-                && has_one(&sites, &host.labels) && labels.iter().all(|label| host.labels.contains(label))
+                && has_one(&sites, &host.labels)
+                && labels.iter().all(|label| host.labels.contains(label))
         };
         let selected: Vec<NodeName> =
             hosts.iter().filter(|(name, host)| is_selected(name.as_str(), host)).map(|(name, _)| name.clone()).collect();
@@ -180,7 +181,8 @@ mod tests {
     fn conditions_narrow_the_selection_and_each_must_match_a_host() {
         let set = |text: &str| text.split_whitespace().map(str::to_owned).collect();
         let host = |roles, labels| HostDescription { roles: set(roles), labels: set(labels), ..HostDescription::default() };
-        let described = [("db1", host("host", "eu")), ("web1", host("host nginx", "eu new @site=a")), ("web2", host("nginx", "us @site=b"))];
+        let described =
+            [("db1", host("host", "eu")), ("web1", host("host nginx", "eu new @site=a")), ("web2", host("nginx", "us @site=b"))];
         let hosts = described.iter().map(|(name, host)| (NodeName::new(name).unwrap(), host)).collect();
         let select = |names: &str, roles: &str, labels: &str| {
             let list = |text: &str| text.split_whitespace().map(str::to_owned).collect();

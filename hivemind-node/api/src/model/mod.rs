@@ -98,7 +98,7 @@ pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredServ
 pub use runs::{
     CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns, HostMethod, PossibleTarget,
     PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets,
-    SelectorBody, SignedRequest, SentFile, SentFilePart, UploadPiece, UploadProgress,
+    SelectorBody, SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
 };
 pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
 pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};

@@ -61,7 +61,8 @@ fn values<S: serde::Serializer>(targets: &BTreeMap<String, RunTarget>, to: S) ->
 impl RunState {
     pub(crate) async fn load(client: &ApiClient, id: &str) -> Result<Self, CliError> {
         let first: DescribedRunDetail = client.get(&format!("/api/v1/runs/{}", percent_encoded(id))).await?;
-        let mut state = RunState { described: first.run.clone(), targets: BTreeMap::new(), unreachable: None, received: BTreeMap::new(), version: 0 };
+        let mut state =
+            RunState { described: first.run.clone(), targets: BTreeMap::new(), unreachable: None, received: BTreeMap::new(), version: 0 };
         if state.add(first) {
             state.update(client, Duration::ZERO).await?;
         }

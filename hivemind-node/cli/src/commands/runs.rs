@@ -133,7 +133,10 @@ fn describe(state: &RunState) -> String {
         ("run", Some(run.id.clone())),
         ("command", Some(command_text(&run.method, &run.arguments))),
         ("rollout", state.described.rollout.clone()),
-        ("file", state.described.file.as_ref().map(|file| format!("{}, {}, SHA-256 {}", file.name, size_text::format(file.bytes), file.sha256))),
+        (
+            "file",
+            state.described.file.as_ref().map(|file| format!("{}, {}, SHA-256 {}", file.name, size_text::format(file.bytes), file.sha256)),
+        ),
         ("subject", Some(format!("HOST.command.{}.{}", run.method, run.domain))),
         ("user", run.user.clone()),
         ("folder", run.folder.clone()),

@@ -162,7 +162,9 @@ impl EnrollmentServer {
                 let details = own.copies.iter().map(CopyDetails::of).collect();
                 EnrollmentResponse::DetailedCopies(own, details)
             }
-            EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::RunFile(_) | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
+            EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::RunFile(_) | EnrollmentRequest::Tunnel => {
+                EnrollmentResponse::RetryLater
+            }
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
                 Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,
                 None => redirect_to_voters(&view),

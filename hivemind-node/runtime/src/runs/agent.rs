@@ -70,7 +70,8 @@ async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder, 
     let (to_rollouts, rollout_requests) = mpsc::channel(QUEUE);
     let (rollout_replies, from_rollouts) = mpsc::channel(QUEUE);
     let transfers = Transfers::new(node, folder.as_deref());
-    let executors = Executors { to_local, to_service, to_rollouts, from_rollouts, transfers, commands: commands.clone(), owners: VecDeque::new() };
+    let executors =
+        Executors { to_local, to_service, to_rollouts, from_rollouts, transfers, commands: commands.clone(), owners: VecDeque::new() };
     tokio::select! {
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
@@ -98,7 +99,9 @@ impl Executors {
     fn send(&mut self, request: ToExecutor) {
         let commands = self.commands.borrow();
         let (nonce, is_start) = match &request {
-            ToExecutor::Order(order) | ToExecutor::OrderWithFile(order, _) => (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. })),
+            ToExecutor::Order(order) | ToExecutor::OrderWithFile(order, _) => {
+                (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. }))
+            }
             ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
             ToExecutor::Rollout(reply) => (Some(reply.nonce), false),
             ToExecutor::ReadOutputEnd(nonce) => (Some(*nonce), false),

@@ -128,7 +128,9 @@ impl Work {
         let copied = spawn_blocking(move || fetched.copy(user)).await.map_err(|error| error.to_string())?;
         let copy = copied.map_err(|error| error.to_string())?;
         match self {
-            Work::Process { process, .. } => process.environment.push(("HIVEMIND_FILE".into(), copy.path.clone().into())),
+            Work::Process { process, .. } => {
+                process.environment.insert("HIVEMIND_FILE".into(), copy.path.clone().into());
+            }
             Work::Handler { file, .. } => *file = Some(copy.path.clone()),
         }
         Ok(Some(copy))
@@ -146,7 +148,13 @@ impl Work {
     }
 }
 
-async fn call_handler(handler: Handler, file: Option<PathBuf>, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> ProcessEnd {
+async fn call_handler(
+    handler: Handler,
+    file: Option<PathBuf>,
+    order: &Order,
+    output: &mpsc::Sender<Vec<u8>>,
+    stop: impl Future<Output = ()>,
+) -> ProcessEnd {
     let spec = &order.run.request.spec;
     // The handler gets a channel of its own, since it may keep that after its end.
     let (sender, mut pieces) = mpsc::channel(1);

@@ -131,15 +131,15 @@ impl ExecutorTask {
     }
 
     fn handle_order(&mut self, order: Order) {
-                let (id, nonce) = (order.id, order.run.request.nonce);
-                if let Err(reason) = self.prepare() {
-                    self.reply(FromExecutor::Report(RunReport { id, nonce, progress: Progress::declined(reason) }));
-                }
-                // Without settings, it allows nothing, and still reports what runs or has ended.
-                if let Some((executor, _)) = &mut self.executor {
-                    executor.handle_order(order, &self.commands.allow, Clock::starting_now().now().wall);
-                }
-            }
+        let (id, nonce) = (order.id, order.run.request.nonce);
+        if let Err(reason) = self.prepare() {
+            self.reply(FromExecutor::Report(RunReport { id, nonce, progress: Progress::declined(reason) }));
+        }
+        // Without settings, it allows nothing, and still reports what runs or has ended.
+        if let Some((executor, _)) = &mut self.executor {
+            executor.handle_order(order, &self.commands.allow, Clock::starting_now().now().wall);
+        }
+    }
 
     fn handle_request(&mut self, request: ToExecutor) {
         match request {

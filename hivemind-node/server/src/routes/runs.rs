@@ -6,8 +6,8 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
-use hivemind_client::internal::{Piece, requests};
 use hivemind_client::ClientError;
+use hivemind_client::internal::{Piece, requests};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, SubjectFilter, Target};
 use hivemind_core::wire::access::Right;
@@ -34,7 +34,8 @@ use crate::request_context::{RequestContext, bad_body};
 const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
 
 const RUN: Parameter = Parameter::in_path("run", "The id of a run: `1.4711`.", &[Rule::Pattern(r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$")]);
-const UPLOAD: Parameter = Parameter::in_path("upload", "32 random hexadecimal digits that the sender chooses.", &[Rule::Pattern("^[0-9a-f]{32}$")]);
+const UPLOAD: Parameter =
+    Parameter::in_path("upload", "32 random hexadecimal digits that the sender chooses.", &[Rule::Pattern("^[0-9a-f]{32}$")]);
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read_records::<model::DescribedHosts>(
@@ -84,20 +85,34 @@ pub(super) const ROUTES: &[Route] = &[
         .path_parameters(&[RUN, MEMBER_NAME])
         .parameters(&[])
         .handled(&WithQuery(|request, query| Box::pin(output(request, query)))),
-    Operation::read_records::<model::SentFilePart>("/api/v1/runs/{run}/file", "getRunFile", "A part of the file of a run that has not ended")
-        .right(Right::Write)
-        .path_parameters(&[RUN])
-        .parameters(&[])
-        .handled(&WithQuery(|request, query| Box::pin(file(request, query)))),
-    Operation::write_records::<model::UploadProgress>(Method::Post, "/api/v1/uploads/{upload}", "uploadPiece", "Add a piece to the file for a run")
-        .path_parameters(&[UPLOAD])
-        .parameters(&[])
-        .batch_json::<model::UploadPiece>()
-        .handled_by(|request| Box::pin(upload(request))),
-    Operation::write_records::<model::UploadProgress>(Method::Delete, "/api/v1/uploads/{upload}", "discardUpload", "Delete an upload, unless an open run has it")
-        .path_parameters(&[UPLOAD])
-        .parameters(&[])
-        .handled_by(|request| Box::pin(discard(request))),
+    Operation::read_records::<model::SentFilePart>(
+        "/api/v1/runs/{run}/file",
+        "getRunFile",
+        "A part of the file of a run that has not ended",
+    )
+    .right(Right::Write)
+    .path_parameters(&[RUN])
+    .parameters(&[])
+    .handled(&WithQuery(|request, query| Box::pin(file(request, query)))),
+    Operation::write_records::<model::UploadProgress>(
+        Method::Post,
+        "/api/v1/uploads/{upload}",
+        "uploadPiece",
+        "Add a piece to the file for a run",
+    )
+    .path_parameters(&[UPLOAD])
+    .parameters(&[])
+    .batch_json::<model::UploadPiece>()
+    .handled_by(|request| Box::pin(upload(request))),
+    Operation::write_records::<model::UploadProgress>(
+        Method::Delete,
+        "/api/v1/uploads/{upload}",
+        "discardUpload",
+        "Delete an upload, unless an open run has it",
+    )
+    .path_parameters(&[UPLOAD])
+    .parameters(&[])
+    .handled_by(|request| Box::pin(discard(request))),
 ];
 
 fn run_client(request: &RequestContext) -> RunClient {

@@ -115,6 +115,7 @@ impl Site {
             "service" => "web",
             "instance" | "id" => "web-1",
             "state" => "any",
+            "upload" => "0123456789abcdef0123456789abcdef",
             "run" => self.run.as_str(),
             "session" => "11111111-2222-3333-4444-555555555555",
             "hook" | "credential" | "token" => hook.map_or("0123456789abcdef", |hook| hook["id"].as_str().unwrap()),
