@@ -287,6 +287,8 @@ impl Applier<'_> {
             }
             debug_assert!(written.is_ok(), "records about runs are within all limits: {written:?}");
         }
-        self.data.finish_writes(&name, last)
+        self.data.finish_writes(&name, last)?;
+        // Not earlier: this takes revisions, and the id of a new run is the revision of its record.
+        effects.removed.into_iter().try_for_each(|id| run_parcels::remove_output(self.data, id, now))
     }
 }

@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | `file/UPLOAD` | senders of runs | these, and the open targets of its run | with its run, or soon after an upload without one |
 //! | `received/RUN/HOST`: how much of the file a target has | that target | all that may see runs | with its run |
-//! | `output/RUN/HOST`: an encoded [`OutputChunk`] | that target | senders of runs | after 30 days |
+//! | `output/RUN/HOST`: an encoded [`OutputChunk`] | that target | senders of runs | after 30 days, or when its run makes room |
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
@@ -166,6 +166,10 @@ pub(super) fn keep_output(data: &mut RegionData, id: RunId, host: &NodeName, pie
         return Err(RunError::NoSuchRun(id).into());
     }
     parcels::add(&mut data.streams, &output_parcel(id, host), piece, OUTPUT_LIFETIME_MS, now)
+}
+
+pub(super) fn remove_output(data: &mut RegionData, id: RunId, now: Timestamp) -> Result<(), Fault> {
+    parcels::remove(&mut data.streams, &format!("output/{id}"), now)
 }
 
 /// `None` until all pieces have arrived.

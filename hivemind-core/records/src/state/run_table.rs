@@ -36,6 +36,8 @@ pub(crate) struct RunEffects {
     /// The records for the stream [`RUNS_STREAM`](crate::RUNS_STREAM), with their authors.
     pub(crate) records: Vec<(Arc<str>, NewRecord)>,
     pub(crate) changed: Vec<RunId>,
+    /// The old runs that have made room.
+    pub(crate) removed: Vec<RunId>,
 }
 
 /// The runs of a region. Clones share memory.
@@ -180,6 +182,7 @@ impl RunTable {
             && let Some(oldest) = self.runs.keys().copied().find(|id| !self.open.contains(id))
         {
             self.bytes -= self.runs.remove(&oldest).map_or(0, |removed| removed.bytes());
+            effects.removed.push(oldest);
         }
         let id = run.summary().id;
         effects.records.push((Arc::clone(&run.summary().author), run_audit::sent(&run)));
