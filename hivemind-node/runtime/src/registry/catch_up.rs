@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_client::internal::{Query, Requests as _};
 use hivemind_client::{ClientError, Consistency, NodeSide as _};
-use hivemind_core::regions::{ReadStart, StreamName, SubjectFilter};
+use hivemind_core::regions::{ReadStart, StreamName};
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -35,7 +35,9 @@ pub(super) async fn until_caught_up(node: &NodeHandle, table: &StreamName, mut c
 /// Waits until the copy lacks no record that the leader had at the first comparison.
 async fn compare_with_leader(node: &NodeHandle, table: &StreamName, copies: &mut watch::Receiver<KeptTable>) -> Result<(), ClientError> {
     let region = node.region(RegionName::GLOBAL).without_copies();
-    let first_record = |from| Query::Records { stream: table.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
+    let view = node.view().ok_or(ClientError::Unavailable)?;
+    let filter = node.table_copies.registry_filter(&view);
+    let first_record = |from| Query::Records { stream: table.clone(), filter: filter.clone(), from, limit: 1, wait: false };
     let mut goal = None;
     loop {
         let kept = copies.borrow_and_update().clone();

@@ -6,18 +6,22 @@ use std::time::Duration;
 
 use hivemind_client::internal::{Query, Refused as _};
 use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
+use hivemind_core::groups::AccessError;
 use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{Revision, TableCopy};
+use hivemind_core::regions::{Record, Revision, SubjectFilter, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
+use bytes::Bytes;
+use hivemind_records::internal::InstanceFilter;
 use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::registry_parts::may_read_instances;
 use super::saver::Saver;
 use super::stored_copies::StoredCopies;
-use super::{Contact, CopyPosition, CopyPrefixes, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, has_replica};
+use super::{Contact, CopyPrefixes, CopySettings, filter_for_voters, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, has_replica};
 use crate::handle::NodeHandle;
 
 /// The time between attempts while no voter answers.
@@ -31,9 +35,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 impl TableCopies {
     /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it before any program reads a table, and after
-    /// [`TableCopies::keep`].
-    pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, prefixes: CopyPrefixes, node: &NodeHandle) {
-        self.prefixes.get_or_init(|| prefixes);
+    /// [`TableCopies::keep_instances`].
+    pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, settings: CopySettings, node: &NodeHandle) {
+        self.settings.get_or_init(|| settings);
         if let Some(folder) = folder {
             let now = Instant::now();
             let budget = node.disk_budget.clone();
@@ -43,6 +47,7 @@ impl TableCopies {
                 let entry = entries.tables.entry(id.clone()).or_default();
                 entry.copy = Some(state.copy);
                 entry.group = Some(state.group);
+                entry.read_parts = state.prefixes.registry_parts().unwrap_or_default();
                 entry.prefixes = state.prefixes;
                 entry.updated = state.updated;
                 entry.notify();
@@ -66,15 +71,15 @@ impl TableCopies {
         let mut entries = self.entries();
         entries.counter += 1;
         let counter = entries.counter;
-        if let Some(entry) = entries.tables.get_mut(&id) {
-            entry.last_read = counter;
-            match entry.follower {
-                FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER => {}
-                FollowerState::Runs(_) | FollowerState::Ended(_) => return,
-            }
-        }
+        let is_new = !entries.tables.contains_key(&id);
+        let entry = entries.tables.entry(id.clone()).or_default();
+        entry.last_read = counter;
+        let wants_more = entry.wants_parts(&id, view) && entry.read_parts.add(query);
+        let is_due = matches!(entry.follower, FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER);
         drop(entries);
-        self.start_follower(id, node);
+        if is_new || wants_more || is_due {
+            self.start_follower(id, node);
+        }
     }
 
     fn start_follower(&self, id: TableId, node: &NodeHandle) {
@@ -83,13 +88,11 @@ impl TableCopies {
         let number = entries.counter;
         let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry { last_read: number, ..Entry::default() });
         entry.follower = FollowerState::Runs(number);
-        let position =
-            entry.copy.as_ref().map(TableCopy::revision).zip(entry.group).filter(|_| entry.prefixes == self.prefixes_for(&id.table));
         entries.evict(&id);
         drop(entries);
         // The copy has the rights of the node. Readers with other rights are checked one by one.
         let client = node.region(&id.region).without_copies();
-        let follower = Follower { copies: self.clone(), id, number, node: node.clone(), client, position, next_copy: None };
+        let follower = Follower { copies: self.clone(), id, number, node: node.clone(), client, next_copy: None };
         self.tasks.spawn(follower.run_supervised());
     }
 }
@@ -102,9 +105,16 @@ struct Follower {
     number: u64,
     node: NodeHandle,
     client: RegionClient,
-    position: Option<CopyPosition>,
     /// The next copy, until it has all keys.
     next_copy: Option<TableCopy>,
+}
+
+/// What a watcher asks for. If any of this changes, another one takes over.
+#[derive(PartialEq, Eq)]
+struct Subscription {
+    group: GroupId,
+    keys: CopyPrefixes,
+    filter: SubjectFilter,
 }
 
 /// Why a follower ends.
@@ -158,7 +168,7 @@ impl Follower {
 
     /// Waits until the table exists. A table that this node may not read also seems to be missing at first.
     async fn wait_for_table(&self) {
-        loop {
+        while self.is_kept() {
             let exists = self.client.wait_for_stream(&self.id.table).await;
             self.report(exists.as_ref().err());
             match exists {
@@ -187,31 +197,40 @@ impl Follower {
     }
 
     async fn follow(&mut self) -> End {
-        let mut current: Option<(GroupId, TableWatcher)> = None;
+        let mut current: Option<(Subscription, TableWatcher)> = None;
         let mut retries = RETRIES;
         if self.is_kept() {
             // An earlier query could only wait for its timeout.
             drop(timeout(RETRY_DELAY, self.node.wait_for_status(|status| status.machine.phase == Phase::Member)).await);
         }
         loop {
-            if self.node.view().is_some_and(|view| has_replica(&view, &self.id.region)) && !self.is_kept() {
+            let Some(view) = self.node.wait_for_view(|_| true).await else { return End::NotNeeded };
+            if has_replica(&view, &self.id.region) && !self.is_kept() {
                 return End::Impossible;
             }
-            if self.node.view().is_some_and(|view| self.reads_only_paths(&view)) {
-                self.show_refusal(Some("its grants cover only some keys; let it read the whole table".to_owned()));
+            if self.is_kept() && !may_read_instances(&view) {
+                let needed = "read global/registry/srv".parse().expect("a valid grant");
+                self.show_refusal(Some(AccessError::Host { name: self.node.status().machine.name, needed }.to_string()));
+                return End::Impossible;
+            }
+            let keys = self.copies.wanted_keys(&self.id, &view);
+            if keys.registry_parts().is_none() && self.reads_only_paths(&view) {
                 return End::Impossible;
             }
             let result = match crate::handle::group_of(&self.node, &self.id.region) {
                 Ok(group) => {
-                    let known = current.take().filter(|(known, _)| *known == group);
-                    let (_, watcher) = current.insert(known.unwrap_or_else(|| (group, self.start_watcher(group))));
-                    watcher.poll().await.map(|records| (records, watcher.position(), group))
+                    let wanted = Subscription { group, filter: filter_for_voters(&keys, &view), keys };
+                    let known = current.take().filter(|(known, _)| *known == wanted);
+                    let watcher = known.map_or_else(|| self.start_watcher(&wanted), |(_, watcher)| watcher);
+                    let (subscription, watcher) = current.insert((wanted, watcher));
+                    let subscription = &*subscription;
+                    watcher.poll().await.map(|records| (records, watcher.position(), subscription))
                 }
                 Err(error) => Err(error),
             };
             self.report(result.as_ref().err());
             let received = match result {
-                Ok((records, position, group)) => self.receive(records, position, group),
+                Ok((records, position, subscription)) => self.receive(records, position, subscription),
                 // The copy stays until the salvage. Without it, the roles would take the table for empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
@@ -259,15 +278,19 @@ impl Follower {
         self.copies.entries().followed(&self.id, self.number).is_some_and(|entry| entry.subscriber.is_some())
     }
 
-    /// Continues after the copy if it is from this Raft group. Otherwise, lists all keys first.
-    fn start_watcher(&mut self, group: GroupId) -> TableWatcher {
-        let position = self.position.take().filter(|(_, known)| *known == group);
-        let filter = self.copies.prefixes_for(&self.id.table).filter().expect("the setting was checked");
-        TableWatcher::with_filter(&self.client, self.id.table.clone(), filter, position.map(|(revision, _)| revision))
+    /// Continues after the copy if it has these keys from this Raft group. Otherwise, lists all keys first. The copy serves meanwhile.
+    fn start_watcher(&mut self, wanted: &Subscription) -> TableWatcher {
+        self.next_copy = None;
+        let mut entries = self.copies.entries();
+        let entry = entries.followed(&self.id, self.number).filter(|entry| entry.group == Some(wanted.group) && entry.prefixes == wanted.keys);
+        let position = entry.and_then(|entry| entry.copy.as_ref().map(TableCopy::revision));
+        TableWatcher::with_filter(&self.client, self.id.table.clone(), wanted.filter.clone(), position)
     }
 
     /// Adds records to the copy.
-    fn receive(&mut self, received: Option<Records>, position: Option<Revision>, group: GroupId) -> Result<(), End> {
+    fn receive(&mut self, received: Option<Records>, position: Option<Revision>, subscription: &Subscription) -> Result<(), End> {
+        let instances = subscription.keys.filter().and_then(|filter| InstanceFilter::of(&filter));
+        let is_wanted = |record: &Record| instances.as_ref().is_none_or(|instances| instances.selects(record));
         let now = self.node.wall_time();
         let received = received.unwrap_or_else(Records::none);
         if received.has_gap {
@@ -284,7 +307,7 @@ impl Follower {
         }
         let mut has_changed = false;
         if let Some(mut copy) = self.next_copy.take() {
-            for record in &received.records {
+            for record in received.records.iter().filter(|record| is_wanted(record)) {
                 copy.add(record);
             }
             if entry.is_limited() && copy.bytes() > MAX_BYTES {
@@ -298,15 +321,24 @@ impl Follower {
                 return if has_room { Ok(()) } else { Err(End::Impossible) };
             }
             entry.copy = Some(copy);
-            entry.group = Some(group);
-            entry.prefixes = self.copies.prefixes_for(&self.id.table);
+            entry.group = Some(subscription.group);
+            entry.prefixes = subscription.keys.clone();
             entry.list = counter;
             entry.listed_bytes = 0;
             has_changed = true;
         } else if let Some(copy) = &mut entry.copy {
             for record in &received.records {
-                has_changed |= copy.add(record);
-                entry.deletions += u64::from(record.is_deletion);
+                if is_wanted(record) {
+                    has_changed |= copy.add(record);
+                    entry.deletions += u64::from(record.is_deletion);
+                    continue;
+                }
+                // A subscriber that catches up waits for the copy to pass this record.
+                has_changed = true;
+                if copy.get(&record.subject).is_some() {
+                    copy.add(&Arc::new(Record { body: Bytes::new(), expires: None, is_deletion: true, ..Record::clone(record) }));
+                    entry.deletions += 1;
+                }
             }
         }
         if let (Some(copy), Some(position)) = (&mut entry.copy, position) {

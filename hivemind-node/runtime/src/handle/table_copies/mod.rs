@@ -8,6 +8,7 @@ mod database;
 mod database_thread;
 mod follower;
 mod prefixes;
+mod registry_parts;
 mod saver;
 mod silence;
 mod stored_copies;
@@ -19,16 +20,20 @@ use std::time::Duration;
 use hivemind_client::ClientError;
 use hivemind_client::internal::{Page, Query, Refusal, Reply, answer_from_copy};
 use hivemind_core::ids::GroupId;
-use hivemind_core::regions::{ReadStart, Revision, StreamName, TableCopy};
+use hivemind_core::regions::{ReadStart, Revision, StreamName, SubjectFilter, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::feature::V0_1_3;
+use hivemind_records::internal::InstanceFilter;
+use hivemind_sections::internal::RemoteServices;
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
 pub use self::prefixes::{CopyPrefixes, CopyPrefixesError};
+use self::registry_parts::RegistryParts;
 use self::silence::Silence;
 use self::stored_copies::{CopyState, CopyStates};
 use super::NodeHandle;
@@ -51,14 +56,30 @@ pub(crate) struct TableId {
     table: StreamName,
 }
 
+impl TableId {
+    fn registry() -> Self {
+        TableId { region: RegionName::GLOBAL.into(), table: StreamName::new(hivemind_api::registry::TABLE).expect("a valid name") }
+    }
+
+    fn is_registry(&self) -> bool {
+        *self.region == *RegionName::GLOBAL && self.table.as_str() == hivemind_api::registry::TABLE
+    }
+}
+
+/// The settings that limit the copies of a node.
+#[derive(Debug)]
+pub(crate) struct CopySettings {
+    pub(crate) prefixes: CopyPrefixes,
+    pub(crate) remote_services: RemoteServices,
+}
+
 /// All copies of a node. Clones share them.
 #[derive(Clone, Debug)]
 pub(crate) struct TableCopies {
     entries: Arc<Mutex<Entries>>,
     /// Wakes the [saver], if the node has a data folder.
     unsaved: Arc<Notify>,
-    /// The setting of the node.
-    prefixes: Arc<OnceLock<CopyPrefixes>>,
+    settings: Arc<OnceLock<CopySettings>>,
     pub(super) silence: Silence,
     tasks: TaskTracker,
 }
@@ -78,6 +99,8 @@ struct Entry {
     group: Option<GroupId>,
     /// The keys that the copy has. After a change of the setting, they differ from it until all keys are listed again.
     prefixes: CopyPrefixes,
+    /// What programs have read, if the table is the registry.
+    read_parts: RegistryParts,
     /// See [`CopyState::list`].
     list: u64,
     /// See [`CopyState::deletions`].
@@ -95,7 +118,7 @@ struct Entry {
     changed: watch::Sender<()>,
 }
 
-/// What a node has of a table that it [keeps](TableCopies::keep).
+/// What a node has of a table that it [keeps](TableCopies::keep_instances).
 #[derive(Clone, Debug)]
 pub(crate) enum KeptTable {
     /// It has no copy yet. Each page of the first list sends this again.
@@ -177,6 +200,11 @@ impl Entry {
         }
     }
 
+    /// Whether the node wants only [some parts](registry_parts) of this table.
+    fn wants_parts(&self, id: &TableId, view: &View) -> bool {
+        id.is_registry() && (self.subscriber.is_some() || view.cluster_state.is_aboard(view.node))
+    }
+
     /// Whether the limits apply to this copy.
     fn is_limited(&self) -> bool {
         self.subscriber.is_none()
@@ -193,15 +221,15 @@ impl TableCopies {
         TableCopies {
             entries: Arc::default(),
             unsaved: Arc::default(),
-            prefixes: Arc::default(),
+            settings: Arc::default(),
             silence: Silence::default(),
             tasks: tasks.clone(),
         }
     }
 
-    /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state.
-    pub(crate) fn keep(&self, region: &str, table: StreamName) -> watch::Receiver<KeptTable> {
-        let id = TableId { region: region.into(), table };
+    /// Copies the instances in the registry as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state.
+    pub(crate) fn keep_instances(&self) -> watch::Receiver<KeptTable> {
+        let id = TableId::registry();
         let mut entries = self.entries();
         let entry = entries.tables.entry(id).or_default();
         let subscriber = entry.subscriber.get_or_insert_with(|| watch::Sender::new(KeptTable::Awaited));
@@ -212,9 +240,39 @@ impl TableCopies {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The keys of a table that the node wants. Roles and routes need the whole registry.
+    /// The keys of a table that the setting allows. It does not apply to the registry.
     fn prefixes_for(&self, table: &StreamName) -> CopyPrefixes {
-        self.prefixes.get().filter(|_| table.as_str() != hivemind_api::registry::TABLE).cloned().unwrap_or_default()
+        match self.settings.get() {
+            Some(settings) if table.as_str() != hivemind_api::registry::TABLE => settings.prefixes.clone(),
+            _ => CopyPrefixes::default(),
+        }
+    }
+
+    /// The keys of a table that the node wants now.
+    fn wanted_keys(&self, id: &TableId, view: &View) -> CopyPrefixes {
+        let entries = self.entries();
+        let Some(entry) = entries.tables.get(id).filter(|entry| entry.wants_parts(id, view)) else { return self.prefixes_for(&id.table) };
+        let mut parts = entry.read_parts.clone();
+        if entry.subscriber.is_some() {
+            parts.add_instances();
+        }
+        let remote = self.settings.get().map(|settings| settings.remote_services.clone()).unwrap_or_default();
+        CopyPrefixes::of_registry(parts.filters(&remote, view))
+    }
+
+    /// Selects the changes that the copy of the registry gets.
+    pub(crate) fn registry_filter(&self, view: &View) -> SubjectFilter {
+        filter_for_voters(&self.wanted_keys(&TableId::registry(), view), view)
+    }
+
+    /// The copy of the registry, with the keys that it has.
+    pub(super) fn registry(&self) -> Option<TableCopy> {
+        self.entries().tables.get(&TableId::registry())?.copy.clone()
+    }
+
+    /// Checks whether the voters of the registry are silent, also without a copy.
+    pub(super) fn doubt_registry(&self, node: &NodeHandle) {
+        self.silence.doubt(node, &TableId::registry().region, &self.tasks);
     }
 
     pub(crate) fn has_copy(&self, region: &Arc<str>, table: &StreamName) -> bool {
@@ -226,7 +284,10 @@ impl TableCopies {
         let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else { return None };
         let id = TableId { region: Arc::clone(region), table: stream.clone() };
         let copied = self.entries().tables.get(&id).filter(|entry| entry.copy.is_some())?.prefixes.clone();
-        let prefixes = [self.prefixes_for(stream), copied].into_iter().find(|prefixes| !prefixes.covers(query))?;
+        let prefixes = [self.prefixes_for(stream), copied].into_iter().find(|prefixes| !prefixes.covers(query, true))?;
+        if id.is_registry() {
+            return Some(ClientError::Unavailable);
+        }
         Some(ClientError::NotCopied { prefixes: prefixes.to_string() })
     }
 
@@ -265,8 +326,12 @@ impl TableCopies {
         let id = TableId { region: Arc::clone(region), table: stream.clone() };
         let (copy, stale_since) = {
             let entries = self.entries();
-            let entry = entries.tables.get(&id).filter(|entry| entry.prefixes.covers(query) && self.prefixes_for(stream).covers(query))?;
+            let entry = entries.tables.get(&id)?;
             let stale_since = self.stale_since(&id, entry);
+            let is_offline = is_last_resort || stale_since.is_some();
+            if !entry.prefixes.covers(query, is_offline) || !self.prefixes_for(stream).covers(query, is_offline) {
+                return None;
+            }
             let is_usable = stale_since.is_none() || matches!(entry.contact, Contact::Lost);
             if !is_last_resort && (!is_usable || has_replica(view, region)) {
                 return None;
@@ -360,6 +425,15 @@ impl Entries {
     }
 }
 
+/// The filter with which the voters send these keys. Those of version 0.1.2 also send the locks, and the follower leaves them out.
+fn filter_for_voters(keys: &CopyPrefixes, view: &View) -> SubjectFilter {
+    let filter = keys.filter().expect("the length was checked");
+    match InstanceFilter::of(&filter) {
+        Some(instances) if !view.cluster_state.has_feature(V0_1_3) => instances.candidates().clone(),
+        _ => filter,
+    }
+}
+
 /// Whether the node has all records of a region, because it is a voter or about to become one.
 fn has_replica(view: &View, region: &str) -> bool {
     if region == RegionName::GLOBAL {
@@ -368,6 +442,3 @@ fn has_replica(view: &View, region: &str) -> bool {
     let found = RegionName::new(region).ok().and_then(|name| view.cluster_state.region(&name));
     found.is_some_and(|(_, region)| region.has_member(view.node))
 }
-
-/// The position up to which a copy is complete, and the Raft group that it is from.
-type CopyPosition = (Revision, GroupId);

@@ -9,6 +9,8 @@ use hivemind_core::regions::{Subject, SubjectFilter};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::registry_parts::RegistryParts;
+
 /// The folders of keys that a host copies of each table. The default has none, and stands for all keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyPrefixes(Arc<[String]>);
@@ -42,6 +44,15 @@ impl CopyPrefixes {
         Ok(prefixes)
     }
 
+    /// The keys of a copy that has only [parts of the registry](RegistryParts::filters).
+    pub(super) fn of_registry(filters: Vec<String>) -> Self {
+        CopyPrefixes(filters.into())
+    }
+
+    pub(super) fn registry_parts(&self) -> Option<RegistryParts> {
+        RegistryParts::of(&self.0)
+    }
+
     pub(super) fn is_all(&self) -> bool {
         self.0.is_empty()
     }
@@ -51,11 +62,17 @@ impl CopyPrefixes {
         if self.is_all() {
             return Some(SubjectFilter::all());
         }
+        if self.registry_parts().is_some() {
+            return SubjectFilter::new(&self.0.join(" ")).ok();
+        }
         SubjectFilter::new(&format!("{}> {}/>", self.0.join("> "), PROTECTED.trim_end_matches('/'))).ok().filter(SubjectFilter::is_short)
     }
 
-    /// Whether a copy has every key that the query can select.
-    pub(super) fn covers(&self, query: &Query) -> bool {
+    /// Whether a copy has every key that the query can select. `is_offline`: no voter answers.
+    pub(super) fn covers(&self, query: &Query, is_offline: bool) -> bool {
+        if let Some(parts) = self.registry_parts() {
+            return parts.covers(query, is_offline);
+        }
         let is_inside = |text: &str| text.starts_with(PROTECTED) || self.0.iter().any(|prefix| text.starts_with(prefix));
         match query {
             _ if self.is_all() => true,

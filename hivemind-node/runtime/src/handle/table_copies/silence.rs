@@ -40,7 +40,7 @@ impl Drop for Probing {
 }
 
 impl Silence {
-    pub(super) fn is_silent(&self, region: &str) -> bool {
+    pub(crate) fn is_silent(&self, region: &str) -> bool {
         self.0.borrow().get(region) == Some(&true)
     }
 
