@@ -47,6 +47,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("daemon/src/settings_file/found.rs", Small),
     ("pki/src/ca_files.rs", Small),
     ("runtime/src/enroll/certificate_file.rs", Small),
+    ("runtime/src/handle/announcements/keeper.rs", Small),
     ("runtime/src/handle/event_queue/store.rs", Asks),
     ("runtime/src/handle/run_files.rs", Asks),
     ("runtime/src/handle/table_copies/database.rs", AskedBy("stored_copies/mod.rs")),

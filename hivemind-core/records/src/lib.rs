@@ -68,6 +68,7 @@ pub mod internal {
     pub use crate::repair::digest_exchange::SnapshotSource;
     pub use crate::repair::digester::Digester;
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
+    pub use crate::request::key_rights::check_registry_key;
     pub use crate::request::reply_parts::PageStart;
     pub use crate::request::runs::FileRefusal;
     pub use crate::request::transaction::Fence;

@@ -10,6 +10,7 @@ pub use crate::error::Refused;
 pub use crate::fenced_transaction::FencedTransaction;
 pub use crate::lock::{resume_lock_request, with_one_place};
 pub use crate::node_client::{ApiResponse, NodeClient, SendError};
+pub use crate::own_instances::{check_instance_owner, delete_own_instance, put_own_instance};
 pub use crate::pieces::cross;
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
@@ -18,4 +19,14 @@ pub use crate::waiter::{Waiter, has_lines};
 /// A [`ClientError::Invalid`](crate::ClientError::Invalid).
 pub fn invalid_argument(reason: String) -> crate::ClientError {
     crate::ClientError::invalid(reason)
+}
+
+/// The same client with the rights of a credential. It keeps its author.
+pub fn with_secret(client: crate::RegionClient, secret: hivemind_types::wire::access::PresentedSecret) -> crate::RegionClient {
+    crate::RegionClient { credential: Some(secret), ..client }
+}
+
+/// The error that the HTTP API would return.
+pub fn rejection(kind: hivemind_api::model::ApiErrorKind, detail: String) -> crate::ClientError {
+    crate::ClientError::rejected(kind, detail)
 }

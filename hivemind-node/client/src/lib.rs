@@ -20,6 +20,7 @@ mod lock_line;
 mod lock_table;
 mod node_access;
 mod node_client;
+mod own_instances;
 mod pieces;
 mod queue;
 mod released;

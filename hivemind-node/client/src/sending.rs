@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Request};
-use hivemind_records::{EVENTS, Revision, StreamConfig};
+use hivemind_records::{EVENTS, NewRecord, Revision, StreamConfig};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::region::RegionName;
 
@@ -46,6 +46,21 @@ pub trait Link: Sync {
         query: &'a Query,
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>>;
+
+    /// Whether copies of the tables of a region cross this link in pieces.
+    fn reads_in_pieces(&self, _region: &str) -> bool {
+        false
+    }
+
+    /// Writes or deletes an instance of a service by `with_quorum`. A node in a site that is cut off announces the record instead.
+    fn change_instance<'a>(
+        &'a self,
+        _client: &'a RegionClient,
+        _record: &'a NewRecord,
+        with_quorum: BoxFuture<'a, Result<Revision, ClientError>>,
+    ) -> BoxFuture<'a, Result<Revision, ClientError>> {
+        with_quorum
+    }
 }
 
 /// Checks that the cluster has the features of a request. An older voter would take it for a violation of the protocol.

@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 use hivemind_api::PREFER_COMPLETE;
 use hivemind_api::model::{ApiErrorKind, ListedInstance, ServicePage};
 use hivemind_api::registry::{Endpoint, Entry, EntryPath};
-use hivemind_records::internal::requests;
 use hivemind_sections::catalog::names;
 use hivemind_sections::{Section as _, ServiceInstances, ServiceSection};
 use hivemind_types::wire::region::RegionName;
@@ -17,6 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::lock_table::{entry_name, registry};
+use crate::own_instances::put_own_instance;
 use crate::renewals::DEFAULT_TTL;
 use crate::sending::Requests as _;
 use crate::{ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, milliseconds, routes};
@@ -42,6 +42,7 @@ impl RegionClient {
     ///
     /// The endpoint is a URL, or an address with a port. Services are in no region, and this needs the grant `write global/registry`.
     /// Over HTTP, an endpoint on `localhost` is registered only at the client's first node, which must run on this machine.
+    /// An instance on the host of that node can also be registered while its site is cut off.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -198,11 +199,10 @@ impl OwnEntry {
             revision = *renewed.as_ref().unwrap_or(&revision);
             errors.send_replace(renewed.err());
         }
-        let deletion = NewRecord { expected: Some(revision), ..NewRecord::deletion(self.path.subject()) };
-        match self.client.write(&registry(), vec![deletion]).await {
+        match self.delete(revision).await {
             // It has expired, or a successor has replaced it.
             Err(error) if error.kind() == ApiErrorKind::Changed => Ok(()),
-            result => result.map(drop),
+            result => result,
         }
     }
 
@@ -222,19 +222,20 @@ impl OwnEntry {
         entry.check(&self.path, Some(own)).map_err(|error| ClientError::rejected(ApiErrorKind::BadBody, error.to_string()))?;
         let record = NewRecord::new(self.path.subject(), entry.into_body(Some(own)));
         let lifetime_ms = milliseconds(DEFAULT_TTL);
+        let record = NewRecord { lifetime_ms: Some(lifetime_ms), ..record };
+        let (client, link) = self.client.sender();
+        link.change_instance(client, &record, Box::pin(put_own_instance(client, record.clone(), lifetime_ms))).await
+    }
 
-        let former = self.client.read_registry(record.subject.as_str(), 1).await?.records.pop();
-        let owner = former.as_deref().and_then(Entry::of).filter(Entry::is_local).and_then(|former| former.member());
-        if let Some(owner) = owner.filter(|owner| owner != own) {
-            let detail = format!("/{} belongs to the machine {owner}; choose another name, or delete it first", self.path);
-            return Err(ClientError::rejected(ApiErrorKind::Conflict, detail));
+    /// Deletes the entry if it still has this revision, or this tag of an announcement.
+    async fn delete(&self, revision: Revision) -> Result<(), ClientError> {
+        if let Some(http) = self.client.http() {
+            let request = routes::registry_entry(&self.path).delete().if_revision(Some(revision.0));
+            return http.send_until_decided(&request).await.map(drop);
         }
-        let revision = former.as_ref().map_or(Revision(0), |former| former.revision);
-        // A renewal notifies no reader.
-        if former.is_some_and(|former| former.body == record.body && former.expires.is_some()) {
-            let renew = requests::Renew { stream: registry(), subject: record.subject, revision, lifetime_ms };
-            return self.client.propose(renew).await.map(|_| revision);
-        }
-        self.client.write_to_registry(NewRecord { expected: Some(revision), lifetime_ms: Some(lifetime_ms), ..record }).await
+        let (client, link) = self.client.sender();
+        let deletion = NewRecord { expected: Some(revision), ..NewRecord::deletion(self.path.subject()) };
+        let with_quorum = async { client.write(&registry(), vec![deletion.clone()]).await.map(|written| written.first) };
+        link.change_instance(client, &deletion, Box::pin(with_quorum)).await.map(drop)
     }
 }

@@ -1,5 +1,7 @@
 //! The function that handles a route, and the query that it reads.
 
+use std::any::Any;
+
 use axum::response::Response;
 use hivemind_client::BoxFuture;
 
@@ -47,6 +49,11 @@ impl<Q: RouteQuery> BindQuery for WithQuery<Q> {
 /// A handler with the query of one request. The router may call it several times.
 pub(super) trait BoundHandler: Send + Sync {
     fn call<'a>(&'a self, request: &'a RequestContext) -> Answer<'a>;
+
+    /// The query that the handler reads.
+    fn query(&self) -> &dyn Any {
+        &()
+    }
 }
 
 impl BoundHandler for WithoutQuery {
@@ -63,5 +70,9 @@ struct Bound<Q: RouteQuery> {
 impl<Q: RouteQuery> BoundHandler for Bound<Q> {
     fn call<'a>(&'a self, request: &'a RequestContext) -> Answer<'a> {
         (self.handler.0)(request, &self.query)
+    }
+
+    fn query(&self) -> &dyn Any {
+        &self.query
     }
 }

@@ -148,6 +148,10 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
         headers[hivemind_api::STALE_SINCE] = header("No voter answers; the records are from a copy of this time (RFC 3339).");
     }
     let mut responses = json!({ "200": { "description": operation.summary, "headers": headers, "content": content } });
+    if operation.announces {
+        responses["202"] = responses["200"].clone();
+        responses["202"]["description"] = "The site is cut off. It has the change, and the host commits it when the link returns".into();
+    }
     if operation.creates {
         responses["201"] = responses["200"].clone();
         responses["201"]["description"] = "The same, and the object is new".into();

@@ -92,6 +92,8 @@ pub(super) struct Operation {
     pub(super) response: ResponseBody,
     /// Whether a successful response has the status 201 if the object is new.
     pub(super) creates: bool,
+    /// Whether a host in a site that is cut off can accept the change of an instance itself, with the status 202.
+    pub(super) announces: bool,
     /// Whether the response to a write depends only on the results of its commands. Then a repetition needs no saved answer.
     pub(super) answers_from_results: bool,
     /// Possible problems besides those of every operation.
@@ -135,6 +137,7 @@ impl Operation {
             stream: None,
             response: ResponseBody::Text(media_type),
             creates: false,
+            announces: false,
             answers_from_results: false,
             problems: &[],
         }
@@ -180,6 +183,10 @@ impl Operation {
 
     pub(super) const fn answers_from_results(self) -> Self {
         Operation { answers_from_results: true, ..self }
+    }
+
+    pub(super) const fn announcing(self) -> Self {
+        Operation { announces: true, ..self }
     }
 
     pub(super) const fn method(self, method: Method) -> Self {

@@ -26,7 +26,7 @@ use super::operation::{BoundRoute, Expert, Method, RequestBody, Route};
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::response_budget::Reservation;
 use super::route_table::{Found, RouteTable};
-use super::routes::retries;
+use super::routes::{announcing, retries};
 use super::{response, routes, stray_body};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
@@ -198,7 +198,9 @@ async fn call_here_or_elsewhere(route: &BoundRoute, request: &mut RequestContext
 async fn call_within_budget(route: &BoundRoute, request: &mut RequestContext) -> Result<Response, ApiError> {
     let limits = request.app.settings.limits;
     loop {
-        let mut response = retries::call(route, request).await.unwrap_or_else(ApiError::into_response);
+        let answer =
+            if route.operation.announces { Box::pin(announcing::call(route, request)).await } else { retries::call(route, request).await };
+        let mut response = answer.unwrap_or_else(ApiError::into_response);
         let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.options.dry_run;
         if is_change && response.status().is_success() {
             routes::record_request(request, route.operation);

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod admitted_hosts;
+mod announcements;
 mod backup_files;
 mod ca_rotation;
 mod credentials;

@@ -237,7 +237,8 @@ impl<'a> Reader<'a> {
             Query::Records { stream, filter, from, limit, wait } => {
                 let instances = instance_filter(stream, filter);
                 let filter = instances.as_ref().map_or(&*filter, InstanceFilter::candidates);
-                let found = Records { instances: instances.as_ref(), follows_changes: true, ..Records::new(*limit, self.page_bytes, is_visible) };
+                let found =
+                    Records { instances: instances.as_ref(), follows_changes: true, ..Records::new(*limit, self.page_bytes, is_visible) };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
                 match self.records(stream, filter, from, found, *wait && may_wait)? {

@@ -6,7 +6,7 @@
 use hivemind_types::wire::grants::{Grant, Right};
 
 use super::access::{Access, AccessError};
-use crate::model::PROTECTED;
+use crate::model::{PROTECTED, REGISTRY};
 
 /// Whether a key is this path, or below it.
 pub(crate) fn covers(path: &str, key: &str) -> bool {
@@ -21,6 +21,11 @@ pub(crate) fn guard<'k>(protected: &[String], key: &'k str) -> Option<&'k str> {
     }
     let mut parents = std::iter::successors(Some(key), |path| Some(path.rsplit_once('/')?.0));
     parents.find(|path| protected.binary_search_by(|known| known.as_str().cmp(path)).is_ok())
+}
+
+/// Checks a right on a key of the registry. That needs no copy, because the registry has no protected paths.
+pub fn check_registry_key(access: &Access<'_>, right: Right, key: &str) -> Result<(), AccessError> {
+    KeyRights::new(access, right, REGISTRY, Some(&[]))?.check(key)
 }
 
 /// One right of a request on one stream.

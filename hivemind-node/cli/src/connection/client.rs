@@ -55,6 +55,7 @@ pub(crate) struct ApiClient {
     /// Whether to keep control characters in responses: JSON output escapes them itself.
     keeps_controls: bool,
     region: Option<RegionName>,
+    reads_locally: bool,
 }
 
 impl ApiClient {
@@ -62,17 +63,34 @@ impl ApiClient {
     pub(crate) fn new(args: &ServerArgs, printer: &Printer) -> Result<Self, CliError> {
         let file = args.credential_file.clone().or_else(|| std::env::var_os("HIVEMIND_CREDENTIAL_FILE").map(PathBuf::from));
         let credential = file.map(CredentialFile::open).transpose()?.map(Arc::new);
-        Ok(ApiClient { node: NodeClient::new(find_address(args, printer)?), credential, keeps_controls: printer.json, region: None })
+        Ok(ApiClient {
+            node: NodeClient::new(find_address(args, printer)?),
+            credential,
+            keeps_controls: printer.json,
+            region: None,
+            reads_locally: false,
+        })
     }
 
     /// A client for the node with this Unix socket.
     pub(crate) fn for_socket(path: &Path) -> Self {
-        ApiClient { node: NodeClient::new(ServerAddress::Socket(path.to_owned())), credential: None, keeps_controls: false, region: None }
+        ApiClient {
+            node: NodeClient::new(ServerAddress::Socket(path.to_owned())),
+            credential: None,
+            keeps_controls: false,
+            region: None,
+            reads_locally: false,
+        }
     }
 
     /// Reads and writes records of this region. Default: `global`.
     pub(crate) fn with_region(self, region: Option<&RegionName>) -> Self {
         ApiClient { region: region.cloned(), ..self }
+    }
+
+    /// For reads of records that need no majority. One voter answers them from its copy.
+    pub(crate) fn with_local_reads(self) -> Self {
+        ApiClient { reads_locally: true, ..self }
     }
 
     /// Texts in responses keep their control characters, because a program gets them.
@@ -183,7 +201,7 @@ impl ApiClient {
     pub(crate) async fn get_content(&self, path: &str, accept: &'static str) -> Result<Bytes, CliError> {
         let _progress = self.progress();
         let mut response = self.open(failing_fast(get_request(path, accept)), LIMITS).await?;
-        if response.status == StatusCode::SERVICE_UNAVAILABLE {
+        if response.status == StatusCode::SERVICE_UNAVAILABLE && !self.reads_locally {
             let error = SendError::of_response(response).await;
             // The voters have answered, and a copy may have an older value.
             if matches!(&error, SendError::Problem(problem) if problem.is_about_lost_records()) {
@@ -258,12 +276,15 @@ impl ApiClient {
     async fn change<T: DeserializeOwned + Send>(&self, request: ApiRequest, policy: RetryPolicy) -> Result<T, CliError> {
         let path = request.path.clone();
         let response = self.send(request, policy).await;
+        if path.starts_with("/srv") && response.as_ref().is_ok_and(|response| response.status == StatusCode::ACCEPTED) {
+            write_stderr("only this site has the change so far; the host commits it as soon as it reaches the voters\n");
+        }
         response.and_then(|response| self.parse_response(&response)).map_err(|error| describe(error, self.node.address(), Some(&path)))
     }
 
     fn parse_response<T: DeserializeOwned + Send>(&self, response: &ApiResponse) -> Result<T, SendError> {
         let status = response.status;
-        if !matches!(status, StatusCode::OK | StatusCode::CREATED) {
+        if !matches!(status, StatusCode::OK | StatusCode::CREATED | StatusCode::ACCEPTED) {
             return Err(SendError::Foreign(status));
         }
         parse(&response.body, self.keeps_controls).map_err(|reason| SendError::Unreadable { status, reason })
@@ -299,6 +320,9 @@ impl ApiClient {
     fn complete(&self, mut request: ApiRequest) -> ApiRequest {
         if let Some(region) = &self.region {
             request.path = with_parameter(&request.path, &format!("region={region}"));
+        }
+        if self.reads_locally {
+            request.path = with_parameter(&request.path, "consistency=local");
         }
         decline_former_names(&mut request.headers);
         request

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Application, Record, RegisteredHost, RegisteredService, Status, Written};
+use hivemind_api::model::{Application, Located, Record, RegisteredHost, RegisteredService, Status, Written};
 use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
@@ -356,7 +356,14 @@ async fn edit_host(client: &ApiClient, service: &EntryName, host: &EntryName, pr
 
 async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
     let SrvArgs { service, host, endpoints, ttl, bind, tags, meta, weight } = args;
-    let mut edited = Edited::read(client, host_path(service, host)).await?;
+    let path = host_path(service, host);
+    let mut edited = match Edited::read(client, path.clone()).await {
+        // In a site that is cut off, the host can announce the instance although it has no copy of the registry.
+        Err(CliError::NoAnswer(_)) if ttl.is_some() && expected.is_none() && has_site(client).await => {
+            Edited { path, fields: JsonObject::default(), revision: 0, ttl: None }
+        }
+        read => read?,
+    };
     edited.fields.insert("endpoints", endpoints.iter().map(|(name, url)| (name.clone(), url.as_str().into())).collect::<Map<_, _>>());
     edited.ttl = *ttl;
     if !tags.is_empty() {
@@ -373,6 +380,10 @@ async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, pri
     }
     let written = edited.write(client, expected).await?;
     printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
+}
+
+async fn has_site(client: &ApiClient) -> bool {
+    client.get::<Located<Status>>(&routes::status()).await.is_ok_and(|status| status.site.is_some())
 }
 
 async fn list_hosts(client: &ApiClient, service: Option<&EntryName>, printer: &Printer) -> Result<(), CliError> {

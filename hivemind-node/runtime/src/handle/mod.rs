@@ -1,5 +1,6 @@
 //! The handle through which a program uses a running node.
 
+pub(crate) mod announcements;
 mod answered_inputs;
 pub(crate) mod backup_uploads;
 mod error;
@@ -87,6 +88,7 @@ pub struct NodeHandle {
     /// The copies of tables that programs read through this node.
     pub(crate) table_copies: TableCopies,
     pub(crate) queues: Arc<event_queue::Queues>,
+    pub(crate) announcements: Arc<announcements::SharedAnnouncements>,
     pub(crate) shared_waits: shared_waits::SharedWaits,
     pub(crate) recent_commit: recent_commit::RecentCommit,
     pub(crate) commands: watch::Sender<Commands>,

@@ -8,14 +8,16 @@ use hivemind_client::internal::{DatedReply, Link, Operation, OperationRetry, Que
 use hivemind_client::{BoxFuture, ClientError, Consistency, NodeSide as _, RegionClient, Retry};
 use hivemind_core::groups::AccessError;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::ReadStart;
+use hivemind_core::regions::{NewRecord, ReadStart, Revision};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
+use hivemind_records::internal::reads_in_pieces;
 use tokio::time::{Instant, sleep};
 
 use super::NodeHandle;
+use super::announcements::Announcements;
 use super::group_calls::{group_of, result_of};
 
 /// How long a node repeats an operation after a refusal that passes by itself.
@@ -60,6 +62,19 @@ impl Link for NodeHandle {
             }
             found
         })
+    }
+
+    fn reads_in_pieces(&self, region: &str) -> bool {
+        self.view().is_some_and(|view| reads_in_pieces(view.node, region, &view.cluster_state))
+    }
+
+    fn change_instance<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        record: &'a NewRecord,
+        with_quorum: BoxFuture<'a, Result<Revision, ClientError>>,
+    ) -> BoxFuture<'a, Result<Revision, ClientError>> {
+        Box::pin(Announcements::of(self).change(client, record, with_quorum))
     }
 }
 

@@ -45,8 +45,9 @@ use crate::commands::Commands;
 use crate::driver::{Driver, DriverError, Errands};
 use crate::enroll::{JoinToken, own_addresses};
 use crate::handle::NodePublishError;
+use crate::handle::announcements::Announcements;
 use crate::handle::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
-use crate::handle::table_copies::CopyPrefixes;
+use crate::handle::table_copies::{CopyPrefixes, CopySettings};
 use crate::seeds::{DEFAULT_PORT, Seed};
 use crate::state_machine::{Installation, StateMachine};
 
@@ -557,8 +558,10 @@ impl NodeBuilder {
         if reads_services && self.keeps_silent_instances {
             spawn_port_prober(&node).await;
         }
-        spawn_registry_tasks(&node, reads_services);
-        node.table_copies.load(folder.clone(), cluster, self.copy_prefixes, &node).await;
+        spawn_registry_tasks(&node, reads_services, self.remote_services.clone());
+        let copied = CopySettings { prefixes: self.copy_prefixes, remote_services: self.remote_services };
+        node.table_copies.load(folder.clone(), cluster, copied, &node).await;
+        Announcements::of(&node).start(folder.as_deref(), &node.tasks);
         if let Some(folder) = &folder {
             EventQueue::of(&node).start(folder, self.max_queue_bytes);
         }

@@ -14,6 +14,7 @@ use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSection
 use hivemind_pki::NodeIdentity;
 use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::ChangeRequest;
+use hivemind_sections::internal::RemoteServices;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, Transport};
 use tokio::runtime::Handle;
@@ -217,6 +218,7 @@ pub(super) fn spawn_node(
         ca_keys,
         table_copies: TableCopies::new(&tasks),
         queues: Arc::new(Queues::new(&tasks)),
+        announcements: Arc::default(),
         shared_waits: SharedWaits::default(),
         commands: commands_in,
         run_files: RunFiles::default(),
@@ -304,9 +306,9 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
 }
 
 /// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.
-pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool) {
+pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool, remote_services: RemoteServices) {
     if reads_services {
-        let discovery = registry::ServiceDiscovery::new(node.handle.clone());
+        let discovery = registry::ServiceDiscovery::new(node.handle.clone(), remote_services);
         node.tasks.supervise(&node.handle, "finds registered services", discovery, |discovery| Box::pin(discovery.run()));
     }
     let job = "deletes the registered hosts of former members";

@@ -22,11 +22,11 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_core::wire::region::RegionName;
 use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_site_local, names};
-use hivemind_sections::internal::ON_EPHEMERAL_HOST;
+use hivemind_sections::internal::{ON_EPHEMERAL_HOST, RemoteServices};
 use tokio::sync::watch;
 
+use super::announced::Announced;
 use super::catch_up::until_caught_up;
 use super::instances::{EntryInstances, Target};
 use crate::handle::NodeHandle;
@@ -42,20 +42,22 @@ pub(crate) struct ServiceDiscovery {
     node: NodeHandle,
     table: StreamName,
     copies: watch::Receiver<KeptTable>,
+    remote_services: RemoteServices,
 }
 
 impl ServiceDiscovery {
     /// Call it before [`TableCopies::load`](crate::handle::table_copies::TableCopies::load).
-    pub(crate) fn new(node: NodeHandle) -> Self {
+    pub(crate) fn new(node: NodeHandle, remote_services: RemoteServices) -> Self {
         let table = StreamName::new(TABLE).expect("a valid name");
-        let copies = node.table_copies.keep(RegionName::GLOBAL, table.clone());
-        ServiceDiscovery { node, table, copies }
+        let copies = node.table_copies.keep_instances();
+        ServiceDiscovery { node, table, copies, remote_services }
     }
 
     /// Runs until the node stops.
     pub(crate) async fn run(&mut self) {
-        let ServiceDiscovery { node, table, copies } = self;
-        let (mut views, mut registered) = (node.clone(), RegisteredServices::default());
+        let ServiceDiscovery { node, table, copies, remote_services } = self;
+        let mut views = node.clone();
+        let mut registered = RegisteredServices { remote_services: remote_services.clone(), ..RegisteredServices::default() };
         let mut last = TableCopy::new(table.clone());
         let mut caught_up = pin!(until_caught_up(node, table, copies.clone()));
         let mut state_of_copy = SourceState::Stored;
@@ -160,6 +162,8 @@ impl PlacedEntry {
 /// The services in the registry, by entry and by host.
 #[derive(Default)]
 struct RegisteredServices {
+    remote_services: RemoteServices,
+    announced: Announced,
     entries: BTreeMap<Subject, PlacedEntry>,
     /// The entries with an endpoint on each host.
     entries_of: BTreeMap<NodeId, BTreeSet<Subject>>,
@@ -179,12 +183,13 @@ impl RegisteredServices {
     /// Handles changes of entries and members. Returns the hosts for which something else is registered now.
     fn update(&mut self, copy: &TableCopy, changed: &[Subject], view: &View) -> Vec<(NodeId, Option<Bytes>)> {
         let mut affected = BTreeSet::new();
+        let announced = self.announced.update(view, copy.revision());
         if self.cluster_state.is_none() {
             // After a restart of the task, the view and the problems are those of its last run.
             self.shown = view.registered.keys().map(|host| (*host, RegistryHost::default())).collect();
             affected.extend(self.shown.keys());
             self.has_new_problems = true;
-        } else if changed.is_empty() && self.entries.is_empty() {
+        } else if changed.is_empty() && announced.is_empty() && self.entries.is_empty() {
             return Vec::new();
         }
         let members = view.cluster_state.members();
@@ -201,7 +206,7 @@ impl RegisteredServices {
             let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
             moved.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
         }
-        changed.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
+        changed.iter().chain(&announced).for_each(|key| self.read_entry(copy, key, view, &mut affected));
         affected.into_iter().filter_map(|host| Some((host, self.show(host, copy.revision(), view)?))).collect()
     }
 
@@ -213,7 +218,10 @@ impl RegisteredServices {
         }
         affected.extend(self.entries.remove(key).into_iter().flat_map(|former| former.hosts).flatten());
         let former_fault = self.faults.remove(key);
-        if let Some(entry) = copy.get(key).and_then(|record| EntryInstances::of(record)) {
+        if let Some(mut entry) = self.announced.instances(key, copy) {
+            if self.remote_services.labels().is_some() && !self.is_of_own_site(&entry, view) {
+                entry.instances.retain(|(_, service)| self.remote_services.includes(&service.name));
+            }
             let placed = PlacedEntry { hosts: self.hosts_of(&entry, view), entry };
             for host in placed.hosts.iter().flatten() {
                 self.entries_of.entry(*host).or_default().insert(key.clone());
@@ -223,6 +231,14 @@ impl RegisteredServices {
             self.entries.insert(key.clone(), placed);
         }
         self.has_new_problems |= self.faults.get(key) != former_fault.as_ref();
+    }
+
+    /// Whether an entry was registered in the site of this node, or has an instance there.
+    fn is_of_own_site(&self, entry: &EntryInstances, view: &View) -> bool {
+        let state = &view.cluster_state;
+        let origin = entry.origin.as_ref().and_then(|name| state.host_by_name(name));
+        let hosts = self.hosts_of(entry, view).into_iter().flatten().filter_map(|host| state.host(host));
+        hosts.chain(origin).any(|host| host.site() == view.site())
     }
 
     /// The host that each instance belongs to. `None`: it is neither a member nor down.
@@ -364,13 +380,15 @@ mod tests {
     use std::sync::Arc;
 
     use hivemind_api::registry::OutsideService;
+    use hivemind_core::ids::Seq;
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
     use hivemind_core::wire::event::{Event, LeaveReason};
     use hivemind_core::wire::feature;
+    use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
     use hivemind_sections::catalog::CatalogHost;
     use hivemind_sections::{Registration, ServiceInstances};
-    use hivemind_types::testing::fixture::{add, apply, id, named_member, view_of};
+    use hivemind_types::testing::fixture::{add, apply, id, in_site, named_member, view_of};
 
     use super::*;
 
@@ -409,7 +427,18 @@ mod tests {
                 expires: None,
                 is_deletion: body.is_empty(),
             }));
+            self.copy.set_revision(Revision(self.revision));
             self.update(&before)
+        }
+
+        /// Lets a host publish one notice for `srv/dm/x`. Without an endpoint, the entry has ended.
+        fn announce(&mut self, host: u64, endpoint: Option<&str>, revision: Option<u64>) {
+            let entry = endpoint.map(|endpoint| format!(r#"{{"name":"x","endpoints":{{"x":"{endpoint}"}}}}"#));
+            let body = serde_json::json!({ "srv/dm/x": { "entry": entry, "author": "ci", "revision": revision } }).to_string();
+            let sections = vec![Section { kind: crate::handle::announcements::section::kind(), body: body.into() }];
+            let config = HostConfig { node: id(host), seq: Seq(1), sections };
+            self.view.configs.insert(id(host), Arc::new(SignedConfig { config, signature: keys::Signature([0; 64]) }));
+            self.update(&self.copy.clone());
         }
 
         fn update(&mut self, before: &TableCopy) -> usize {
@@ -566,6 +595,49 @@ mod tests {
         cluster.write("srv/old/x", "");
         cluster.write("srv/new/x", "");
         assert_eq!((cluster.instances().len(), cluster.registered.problems()), (MAX_ENDPOINTS_PER_HOST, Vec::new()));
+    }
+
+    /// The reader `web1` and `web2` are in one site, and `web3` is in another one.
+    fn with_sites() -> Cluster {
+        let members = [(1, "bergen"), (2, "bergen"), (3, "oslo")].map(|(counter, site)| in_site(member(counter), site, false));
+        Cluster { view: view_of(members), ..Cluster::new() }
+    }
+
+    const ON_WEB2: &str = r#"{"name":"x","endpoints":{"x":"localhost:80"},"@member":"web2"}"#;
+
+    #[test]
+    fn an_announced_instance_is_served_once_whenever_its_commit_reaches_the_reader() {
+        for notice_step in 0..3 {
+            let mut cluster = with_sites();
+            cluster.write("srv/dm/x", ON_WEB2);
+            cluster.announce(2, Some("localhost:80"), None);
+            // The voters have deleted the entry during the outage.
+            let mut records = ["", ON_WEB2].into_iter();
+            for step in 0..3 {
+                if step == notice_step {
+                    cluster.announce(2, Some("localhost:80"), Some(3));
+                } else {
+                    cluster.write("srv/dm/x", records.next().unwrap());
+                }
+                assert_eq!(cluster.instances(), ["dm web2 192.0.2.2:80 x"], "{notice_step} {step}");
+                assert_eq!(cluster.registered.entries.len(), 1);
+            }
+            cluster.write("srv/dm/x", "");
+            assert!(cluster.instances().is_empty());
+        }
+    }
+
+    #[test]
+    fn a_notice_counts_only_for_its_host_and_in_its_site() {
+        let mut cluster = with_sites();
+        cluster.write("srv/dm/x", ON_WEB2);
+        cluster.announce(1, None, None);
+        cluster.announce(3, Some("localhost:81"), None);
+        assert_eq!(cluster.instances(), ["dm web2 192.0.2.2:80 x"]);
+        cluster.announce(2, None, Some(2));
+        assert!(cluster.instances().is_empty());
+        cluster.announce(1, Some("web2:82"), None);
+        assert_eq!(cluster.instances(), ["dm web1 192.0.2.1:82 x"]);
     }
 
     #[test]

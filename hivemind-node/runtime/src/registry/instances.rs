@@ -8,10 +8,10 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Record, Revision};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::catalog::{OutsideNode, Registration, ServiceEntry, names};
-use hivemind_sections::dns_names::parse_label;
 use hivemind_sections::limits::{MAX_TAGS_PER_SERVICE, invalid_address_reason};
 
 use super::ephemeral_owner::EphemeralOwner;
+use crate::handle::announcements::section::member_in;
 
 /// The endpoint of a service that has several. The others are services of their own.
 const MAIN_ENDPOINT: &str = "http";
@@ -159,13 +159,6 @@ fn instance(service: &str, text: &str, origin: Option<&NodeName>) -> Result<(Tar
         },
     };
     Ok((target, service))
-}
-
-/// The member that a host name stands for: `web1`, or `web1.node.hive`.
-fn member_in(host: &str) -> Option<NodeName> {
-    let host = host.to_ascii_lowercase();
-    let (name, rest) = host.split_once('.').unwrap_or((&host, "node"));
-    (rest == "node" || rest.starts_with("node.")).then(|| parse_label(name, NodeName::MAX_LEN).ok()).flatten()
 }
 
 /// The beginning of a text that a client has chosen, for a message.

@@ -1,5 +1,6 @@
 //! What a node does with the registry: it gives the registered services to its roles, and removes the hosts that are bound to a former member.
 
+mod announced;
 mod bound_hosts;
 mod catch_up;
 mod discovery;

@@ -49,6 +49,7 @@ use crate::operation::{Operation, Route};
 use crate::{openapi, response};
 pub(super) use access::record_request;
 pub(super) use records::retries;
+pub(super) use registry::announcing;
 
 static RESOURCES: &[&[Route]] = &[
     access::ROUTES,

@@ -65,17 +65,17 @@ impl SetAside {
 
 /// The name and the rights with which an event is written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Caller {
-    pub(super) author: Arc<str>,
+pub(crate) struct Caller {
+    pub(crate) author: Arc<str>,
     /// `None`: the caller has the rights of the host.
-    pub(super) credential: Option<SealedCredential>,
+    pub(crate) credential: Option<SealedCredential>,
 }
 
 /// A secret that is encrypted with the key of the node. Its hash would prove nothing to the voters, because each member knows that.
 ///
 /// The key is in the same data folder. So this protects only a copy of the queue, and a thief of the host gets the secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct SealedCredential {
+pub(crate) struct SealedCredential {
     pub(super) id: CredentialId,
     nonce: [u8; NONCE_LEN],
     sealed: Bytes,
@@ -91,7 +91,7 @@ impl SealedCredential {
     }
 
     /// `None` if the node had another key.
-    pub(super) fn open(&self, keys: &Ed25519Keys) -> Option<PresentedSecret> {
+    pub(crate) fn open(&self, keys: &Ed25519Keys) -> Option<PresentedSecret> {
         let mut bytes = self.sealed.to_vec();
         let plain = cipher(keys).open_in_place(Nonce::assume_unique_for_key(self.nonce), Aad::empty(), &mut bytes).ok()?;
         codec::decode::<_, MAX_SECRET_BYTES>(plain).ok()

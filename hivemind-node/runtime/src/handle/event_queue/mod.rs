@@ -1,7 +1,7 @@
 //! The events that programs have queued on this host. Each region has an [outbox](crate::outbox) for them, and a [sender].
 
 mod credential_reports;
-mod entry;
+pub(super) mod entry;
 mod length_reports;
 mod listing;
 mod region_queue;
@@ -206,7 +206,7 @@ impl<'a> EventQueue<'a> {
         Ok(batch.events)
     }
 
-    fn caller_of(self, client: &RegionClient) -> Result<Caller, ClientError> {
+    pub(super) fn caller_of(self, client: &RegionClient) -> Result<Caller, ClientError> {
         let author = Arc::clone(client.author());
         let Some(secret) = client.credential() else { return Ok(Caller { author, credential: None }) };
         let id = self

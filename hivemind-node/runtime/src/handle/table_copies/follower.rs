@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use hivemind_client::internal::{Query, Refused as _};
 use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
 use hivemind_core::groups::AccessError;
@@ -13,7 +14,6 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Record, Revision, SubjectFilter, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
-use bytes::Bytes;
 use hivemind_records::internal::InstanceFilter;
 use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::time::{Instant, sleep, timeout};
@@ -21,7 +21,10 @@ use tokio::time::{Instant, sleep, timeout};
 use super::registry_parts::may_read_instances;
 use super::saver::Saver;
 use super::stored_copies::StoredCopies;
-use super::{Contact, CopyPrefixes, CopySettings, filter_for_voters, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, has_replica};
+use super::{
+    Contact, CopyPrefixes, CopySettings, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, filter_for_voters,
+    has_replica,
+};
 use crate::handle::NodeHandle;
 
 /// The time between attempts while no voter answers.
@@ -282,7 +285,8 @@ impl Follower {
     fn start_watcher(&mut self, wanted: &Subscription) -> TableWatcher {
         self.next_copy = None;
         let mut entries = self.copies.entries();
-        let entry = entries.followed(&self.id, self.number).filter(|entry| entry.group == Some(wanted.group) && entry.prefixes == wanted.keys);
+        let entry =
+            entries.followed(&self.id, self.number).filter(|entry| entry.group == Some(wanted.group) && entry.prefixes == wanted.keys);
         let position = entry.and_then(|entry| entry.copy.as_ref().map(TableCopy::revision));
         TableWatcher::with_filter(&self.client, self.id.table.clone(), wanted.filter.clone(), position)
     }

@@ -24,8 +24,8 @@ use hivemind_core::regions::{ReadStart, Revision, StreamName, SubjectFilter, Tab
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
-use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::InstanceFilter;
 use hivemind_sections::internal::RemoteServices;
 use hivemind_supervisor::TaskTracker;

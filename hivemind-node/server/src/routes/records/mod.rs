@@ -49,7 +49,7 @@ pub(super) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
     /// Whether the client gets what this host knows if no voter answers.
-    reads_copies: bool,
+    pub(super) reads_copies: bool,
     /// What the client wants, for the error about a missing feature.
     purpose: &'static str,
 }
@@ -198,14 +198,19 @@ impl<'a> RegionAccess<'a> {
         let records = match first {
             Err(error) if (self.reads_copies || is_behind) && error.kind == ApiErrorKind::NoQuorum => {
                 // A voter without a majority does not mark its own copy.
-                let handle = &self.request.app.handle;
-                let age = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime());
-                let time = Timestamp(handle.wall_time().0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)));
+                let time = self.last_contact();
                 read(Consistency::Stale).await.map(|records| Records { stale_since: records.stale_since.or(Some(time)), ..records })
             }
             records => records,
         };
         records.map(|records| self.note_age(records))
+    }
+
+    /// When this node has last heard from the leader, or else when it has started.
+    pub(super) fn last_contact(&self) -> Timestamp {
+        let handle = &self.request.app.handle;
+        let age = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime());
+        Timestamp(handle.wall_time().0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)))
     }
 
     /// Lets the response say if the records are old.

@@ -9,6 +9,7 @@ use hivemind_client::ClientError;
 use hivemind_client::internal::Query;
 use hivemind_core::regions::{NewRecord, ReadStart, Record, SubjectFilter};
 use hivemind_core::wire::feature::RECORDS_3;
+use hivemind_runtime::internal::Announcements;
 
 use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
 use crate::api_error::ApiError;
@@ -78,7 +79,7 @@ impl RegistryAccess<'_> {
     /// The rule for an entry that was just written. The write counts even if these requests fail.
     pub(super) async fn master_after_write(&self, path: &EntryPath) -> Master {
         let EntryPath::Host { service, .. } = path else { return Master::AsSent };
-        let Ok(Some(leader)) = self.leader(&service.lease_key()).await else { return Master::AsSent };
+        let Some(leader) = self.lease_of(service).await.ok().flatten().as_deref().and_then(holder) else { return Master::AsSent };
         // The service may have had no host when the lease began. If this fails, the next registration repeats it.
         let _ = self.mark(service).await;
         Master::Holder(Some(leader))
@@ -105,6 +106,10 @@ impl RegistryAccess<'_> {
     }
 
     async fn uses_leases(&self, service: &EntryName) -> Result<bool, ApiError> {
+        // Without a copy, the host lists only its own instances, and cannot tell whether their claims count.
+        if self.is_stale() && Announcements::of(&self.request.app.handle).are_all_that_is_known() {
+            return Ok(true);
+        }
         if self.newest(&service.lease_mark_key()).await?.is_some() {
             return Ok(true);
         }

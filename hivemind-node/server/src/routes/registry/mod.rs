@@ -1,5 +1,6 @@
 //! The registry: `/app` and `/srv`. `docs/reference/registry.md` describes it.
 
+pub(crate) mod announcing;
 pub(super) mod applications;
 mod contender;
 pub(super) mod leader;
@@ -117,6 +118,18 @@ impl<'a> RegistryAccess<'a> {
         Ok(lease.filter(|_| !self.is_stale()).and_then(|lease| holder(&lease)))
     }
 
+    /// The lease of a service. It is read as a part of the list of instances, so that the host does not begin to copy it as a lock.
+    async fn lease_of(&self, service: &EntryName) -> Result<Option<Arc<Record>>, ApiError> {
+        if self.is_stale() {
+            return Ok(None);
+        }
+        let key = service.lease_key();
+        let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
+        let query = Query::Newest { stream: self.table.clone(), filter, prefix: key.to_string(), after: None, limit: 1 };
+        let found = none_without_table(self.region.records(&query).await)?.and_then(|mut found| found.records.pop());
+        Ok(found.filter(|record| record.subject == key && !self.is_stale()))
+    }
+
     /// The records that a filter selects. If the client waits, there is a change that it does not have yet.
     async fn list(&self, filter: &str) -> Result<List, ApiError> {
         let filter = SubjectFilter::new(filter).map_err(bad_path)?;
@@ -125,14 +138,21 @@ impl<'a> RegistryAccess<'a> {
         if !options.wait.is_zero() {
             waiting.until_changed(&self.region, &self.table, &filter, options.after_revision).await;
         }
+        self.read_list(&filter, Some(&waiting)).await
+    }
+
+    /// With `waiting`, it waits for a missing table.
+    async fn read_list(&self, filter: &SubjectFilter, waiting: Option<&Waiting>) -> Result<List, ApiError> {
         let mut list = List { records: Vec::new(), through: Revision(0) };
         let mut pages = KeyPages::new(RecordSelection::new(self.table.clone(), filter.clone()));
         let mut bytes = 0;
         loop {
             let page = match none_without_table(self.region.records(&pages.query(u32::MAX).into()).await)? {
                 Some(page) => page,
-                None if self.wait_for_table(&waiting).await => continue,
-                None => return Ok(list),
+                None => match waiting {
+                    Some(waiting) if self.wait_for_table(waiting).await => continue,
+                    _ => return Ok(list),
+                },
             };
             bytes += page.records.iter().map(|record| record.body.len()).sum::<usize>();
             if bytes > MAX_LIST_BYTES {
@@ -147,7 +167,7 @@ impl<'a> RegistryAccess<'a> {
             list.through = pages.through().unwrap_or_default();
             list.records.extend(page.records);
             if pages.is_complete() {
-                list.through = self.known_revision(&filter).await.filter(|known| *known < list.through).unwrap_or(list.through);
+                list.through = self.known_revision(filter).await.filter(|known| *known < list.through).unwrap_or(list.through);
                 return Ok(list);
             }
             self.request.reserve(LIST_MEMORY)?;
@@ -202,14 +222,8 @@ impl<'a> RegistryAccess<'a> {
         entry.check(path, member.as_ref()).map_err(bad_body)?;
         let mut entry = self.check_claim(path, entry).await?;
         let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
-        let node = &self.request.app.handle;
-        // Older nodes would show the field to their clients.
-        let notes_boot = member.is_some() && node.view().is_some_and(|view| view.cluster_state.has_feature(TIMING));
-        if let Some(boot) = node.boot().filter(|_| notes_boot) {
-            entry.set_boot(boot);
-        }
         if member.is_some() {
-            tie_to_ephemeral_host(&mut entry, node);
+            self.tie_to_machine(&mut entry);
         }
         let record = NewRecord {
             expected: self.request.expected,
@@ -244,6 +258,18 @@ impl<'a> RegistryAccess<'a> {
         let (stored, is_master) = self.master_after_write(path).await.apply(stored, path.name().as_str());
         let object = stored.into_answer(record.map(|record| updated_at(record.time)), is_master);
         Ok(written(self.request, path, is_new, respond(&object, revision)))
+    }
+
+    /// Notes in an entry of this machine what ends it.
+    fn tie_to_machine(&self, entry: &mut Entry) {
+        let node = &self.request.app.handle;
+        // Older nodes would show the field to their clients.
+        if node.view().is_some_and(|view| view.cluster_state.has_feature(TIMING))
+            && let Some(boot) = node.boot()
+        {
+            entry.set_boot(boot);
+        }
+        tie_to_ephemeral_host(entry, node);
     }
 
     /// Refuses to replace a host that belongs to another machine. Returns whether it belongs to the machine of the client.

@@ -8,9 +8,10 @@ use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use serde_json::json;
 
+use super::announcing::Instances;
 use super::master::has_claim;
 use super::{
-    ENTRY_PATTERN, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, name, not_found, read_entry, respond,
+    ENTRY_PATTERN, List, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, name, not_found, read_entry, respond,
     sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
@@ -42,6 +43,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[SERVICE])
     .handled(&WithQuery(|request, query| Box::pin(service(request, query)))),
     write_entry::<RegisteredHost>(Method::Post, "/srv/{registered}", "createHost", "Register the host that the body names")
+        .announcing()
         .path_parameters(&[SERVICE])
         .handled(&WithQuery(|request, query| Box::pin(create_host(request, query)))),
     delete_entry("/srv/{registered}", "deleteRegisteredService", "Remove all hosts of a service")
@@ -51,9 +53,11 @@ pub(crate) const ROUTES: &[Route] = &[
         .path_parameters(&[SERVICE, HOST])
         .handled_by(|request| Box::pin(host(request))),
     write_entry::<RegisteredHost>(Method::Put, "/srv/{registered}/{instance}", "putHost", "Register a host of a service")
+        .announcing()
         .path_parameters(&[SERVICE, HOST])
         .handled(&WithQuery(|request, query| Box::pin(put_host(request, query)))),
     delete_entry("/srv/{registered}/{instance}", "deleteHost", "Remove a host of a service")
+        .announcing()
         .path_parameters(&[SERVICE, HOST])
         .handled_by(|request| Box::pin(delete_host(request))),
 ];
@@ -63,7 +67,8 @@ fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
 }
 
 async fn registered_services(request: &RequestContext) -> Result<Response, ApiError> {
-    let list = RegistryAccess::new(request).list("srv/*/*").await?;
+    let registry = RegistryAccess::new(request);
+    let Instances { list, is_amended } = registry.instances("srv/*/*", Box::pin(registry.list("srv/*/*"))).await?;
     let mut services: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for record in &list.records {
         if let Some(EntryPath::Host { service, host }) = EntryPath::of(&record.subject) {
@@ -74,7 +79,8 @@ async fn registered_services(request: &RequestContext) -> Result<Response, ApiEr
     for (name, hosts) in services {
         answer.insert(&name, json!({ "hosts": hosts }));
     }
-    Ok(request.unless_known(respond(&answer, list.through)))
+    let response = respond(&answer, list.through);
+    Ok(if is_amended { response } else { request.unless_known(response) })
 }
 
 route_query! {
@@ -86,7 +92,8 @@ route_query! {
 async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
     let registry = RegistryAccess::new(request);
-    let list = registry.list(&format!("srv/{service}/*")).await?;
+    let filter = format!("srv/{service}/*");
+    let Instances { list, is_amended } = registry.instances(&filter, Box::pin(registry.list(&filter))).await?;
     let lease = list.records.iter().find(|record| record.subject.as_str().ends_with("/leader"));
     let has_claims = list.records.iter().any(|record| has_claim(record));
     let master = registry.master(&service, lease.map(AsRef::as_ref), has_claims).await?;
@@ -100,7 +107,7 @@ async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Respo
     }
     let response = with_subscriptions(request, &format!("srv/{service}"), respond(&hosts, list.through));
     // A client can have an answer of the same revision without `master`, because no voter answered at that time.
-    Ok(if lease.is_some() { response } else { request.unless_known(response) })
+    Ok(if lease.is_some() || is_amended { response } else { request.unless_known(response) })
 }
 
 /// The body has the name of the host.
@@ -153,8 +160,11 @@ async fn deleted_or(registry: &RegistryAccess<'_>, refusal: ApiError) -> Result<
 async fn host(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service, host) = (RegistryAccess::new(request), name(request, 0)?, name(request, 1)?);
     let path = EntryPath::Host { service: service.clone(), host };
-    let record = registry.record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
-    let lease = registry.newest(&service.lease_key()).await?;
+    let key = path.subject();
+    // The read does not say how new its answer is, so no committed announcement replaces that.
+    let read = async { registry.record(&key).await.map(|found| List { records: Vec::from_iter(found), through: Revision(u64::MAX) }) };
+    let record = registry.instances(key.as_str(), Box::pin(read)).await?.list.records.pop().ok_or_else(|| not_found(&path))?;
+    let lease = registry.lease_of(&service).await?;
     let master = registry.master(&service, lease.as_deref(), has_claim(&record)).await?;
     let object = answer(&record, &path, &master).ok_or_else(|| not_found(&path))?;
     // `master` can change although the revision stays, so the client gets the host in any case.
