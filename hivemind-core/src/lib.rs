@@ -71,7 +71,6 @@ pub mod internal {
     pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
     pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup, unconfirmed_backup};
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
-    pub use crate::machine::requests::publish_requests::ANNOUNCED_SECTION;
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
     pub use crate::node_message::backup::{BackupMessage, BackupStep, BackupTransfer};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};

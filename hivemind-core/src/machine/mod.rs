@@ -68,7 +68,7 @@ pub(crate) mod health;
 pub(crate) mod interface;
 mod lifecycle;
 pub(crate) mod recovery;
-pub(crate) mod requests;
+mod requests;
 mod returning_hosts;
 pub(crate) mod routing;
 mod view_builder;

@@ -10,7 +10,7 @@ use crate::lock_table::registry;
 use crate::sending::Requests as _;
 use crate::{ClientError, NewRecord, RegionClient, Revision};
 
-/// Refuses to replace an instance that belongs to another machine than that of this view.
+/// Refuses to replace an instance that belongs to another machine.
 pub fn check_instance_owner(former: Option<&Record>, view: &View) -> Result<(), ClientError> {
     let Some(former) = former else { return Ok(()) };
     let Some(owner) = Entry::of(former).filter(Entry::is_local).and_then(|entry| entry.member()) else { return Ok(()) };

@@ -1,6 +1,6 @@
 //! Requests that wait for the control plane, for the voters or for the disk.
 
 pub(super) mod control_plane;
-pub(crate) mod publish_requests;
+pub(super) mod publish_requests;
 pub(super) mod voter_confirmations;
 pub(super) mod voter_survey;

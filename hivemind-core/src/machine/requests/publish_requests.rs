@@ -1,6 +1,7 @@
 //! Requests to publish that wait until the config is durable.
 
 use bytes::Bytes;
+use hivemind_types::internal::ANNOUNCED_SECTION;
 
 use crate::configs::{Configs, PublishOutcome};
 use crate::context::Context;
@@ -8,9 +9,6 @@ use crate::ids::{RequestId, SectionKind, Seq};
 use crate::machine::interface::effect::{PublishError, Reply};
 use crate::wire::host_config::Section;
 use crate::wire::member_info::RoleSpec;
-
-/// The section with what programs have announced on a host while its site was cut off. The node publishes it, and no role declares it.
-pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
 
 /// Requests of the driver to publish.
 #[derive(Debug, Default)]

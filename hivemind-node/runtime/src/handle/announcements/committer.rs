@@ -10,6 +10,7 @@ use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{NewRecord, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::Backoff;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::cut_off::is_cut_off;
@@ -17,10 +18,12 @@ use super::own_entries::{Outcome, OwnEntry};
 use super::uptime_ms;
 use crate::handle::NodeHandle;
 
+/// Each commit takes two round trips. One after the other, the last entries would miss each short contact.
+const CONCURRENT_COMMITS: usize = 64;
 const PAUSE: Duration = Duration::from_millis(250);
 const RETRIES: Backoff = Backoff::new(PAUSE, Duration::from_secs(30));
 
-/// Never returns.
+/// Commits each entry that waits, until the future is dropped.
 pub(super) async fn commit_announcements(node: &NodeHandle) {
     let mut entries = node.announcements.entries.subscribe();
     let mut retries = RETRIES;
@@ -44,27 +47,41 @@ async fn commit_all(node: &NodeHandle) -> bool {
     // A contact can be short, so living instances go first.
     waiting.sort();
     let mut has_failures = false;
-    for (_, key) in waiting {
+    for batch in waiting.chunks(CONCURRENT_COMMITS) {
         if is_cut_off(node) {
             break;
         }
         let _turn = shared.turns.write().await;
-        let Some(entry) = shared.change(|own| own.begin_commit(&key)) else { continue };
-        let outcome = match commit(node, &key, &entry).await {
-            Ok(revision) => Outcome::Committed(revision),
-            Err(error) if is_refusal(&error) => {
-                tracing::warn!(%key, %error, "the voters have refused an announced instance");
-                Outcome::Refused(error.to_string())
-            }
-            Err(error) if matches!(error.kind(), ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown | ApiErrorKind::Changed) => continue,
-            Err(error) => {
-                has_failures = true;
-                Outcome::Failed(error.to_string())
-            }
-        };
-        shared.change(|own| own.finish_commit(&key, &entry, outcome));
+        let mut commits = JoinSet::new();
+        for (_, key) in batch {
+            // Not supervised: this task waits for it, and repeats it after a failure.
+            commits.spawn(settle(node.clone(), key.clone()));
+        }
+        while let Some(has_failed) = commits.join_next().await {
+            has_failures |= has_failed.unwrap_or(true);
+        }
     }
     has_failures
+}
+
+/// Commits one entry, and notes the outcome. Returns whether that is [`Outcome::Failed`].
+async fn settle(node: NodeHandle, key: Subject) -> bool {
+    let shared = &node.announcements;
+    let Some(entry) = shared.change(|own| own.begin_commit(&key)) else { return false };
+    let outcome = match commit(&node, &key, &entry).await {
+        Ok(revision) => Outcome::Committed(revision),
+        Err(error) if is_refusal(&error) => {
+            tracing::warn!(%key, %error, "the voters have refused an announced instance");
+            Outcome::Refused(error.to_string())
+        }
+        Err(error) if matches!(error.kind(), ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown | ApiErrorKind::Changed) => {
+            return false;
+        }
+        Err(error) => Outcome::Failed(error.to_string()),
+    };
+    let has_failed = matches!(outcome, Outcome::Failed(_));
+    shared.change(|own| own.finish_commit(&key, &entry, outcome));
+    has_failed
 }
 
 /// Whether the caller lacks the right, or the name belongs to another machine.

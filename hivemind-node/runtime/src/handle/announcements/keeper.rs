@@ -59,7 +59,7 @@ impl Keeper {
         Keeper { node: node.clone(), file }
     }
 
-    /// Never returns.
+    /// Follows the entries until the future is dropped.
     pub(super) async fn run(&self) {
         let node = &self.node;
         let shared = &node.announcements;

@@ -119,7 +119,7 @@ impl<'a> Announcements<'a> {
     /// Writes or deletes an instance: by `with_quorum`, or else as an announcement. Returns its revision or [tag](Self::is_tag).
     ///
     /// # Errors
-    /// That of `with_quorum`, or why the host refuses the announcement.
+    /// The error of `with_quorum`, or why the host refuses the announcement.
     pub async fn change(
         self,
         client: &RegionClient,
@@ -236,7 +236,7 @@ impl<'a> Announcements<'a> {
     }
 
     /// Adds what this host knows better to the sorted records of a list, which is complete up to `through`. Returns whether it knows any
-    /// such entry, also one that has ended.
+    /// such entry, even if it has ended.
     pub fn amend(self, client: &RegionClient, filter: &SubjectFilter, records: &mut Vec<Arc<Record>>, through: Revision) -> bool {
         let Some(view) = self.node.view() else { return false };
         let Some(host) = view.member(view.node) else { return false };

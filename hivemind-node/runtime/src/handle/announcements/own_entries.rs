@@ -8,7 +8,7 @@
 //! | ended | it expires, or is deleted | if it has waited before, or once the site is cut off |
 //!
 //! A commit does not withdraw the notice, because the link can fail again before a reader has the record. It adds the revision, and each
-//! reader changes over when its copy gets there. So there is no gap.
+//! reader changes over when its copy gets there. So DNS has no gap.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ const SAVED_AHEAD_MS: u64 = 60_000;
 /// The maximum size of all entries, and of the notices. The latter leaves room in the section for entries that expire.
 const MAX_BYTES: usize = 1 << 20;
 const MAX_NOTICE_BYTES: usize = 64 << 10;
-/// Beyond this number of entries that have ended, those that the voters have never got are forgotten. A voyage can take months.
+/// Beyond this number of entries that have ended, an entry is forgotten unless the voters may have it. A voyage can take months.
 const MAX_ENDED: usize = 32;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use hivemind_api::registry::entry::IGNORE_DNS_PROBLEMS;
 use hivemind_api::registry::{Endpoint, Entry};
 use hivemind_core::ids::{NodeName, SectionKind};
-use hivemind_core::internal::ANNOUNCED_SECTION;
+use hivemind_types::internal::ANNOUNCED_SECTION;
 use hivemind_core::regions::{Record, Revision, Subject};
 use hivemind_core::view::View;
 use hivemind_sections::dns_names::parse_label;
