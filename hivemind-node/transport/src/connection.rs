@@ -225,6 +225,7 @@ async fn run_connection(
     mut ordered: FrameReceiver,
     mut bulk: FrameReceiver,
 ) {
+    shared.ship_links.opened(connection.peer, &connection.quic);
     let exchange = async {
         let sending = pin!(send_ordered(&mut send, &mut ordered, &connection.meter));
         let receiving = pin!(receive_ordered(&shared, &connection, &mut receive));
@@ -256,6 +257,7 @@ async fn run_connection(
         }
     }
     shared.counters.discarded(DiscardReason::Closed, ordered.len() + bulk.len());
+    shared.ship_links.closed(&connection.quic);
     let was_last = shared.connection_table().remove(&connection);
     if was_last {
         // Sending fails only if the inbox is closed, and then the event is not needed.

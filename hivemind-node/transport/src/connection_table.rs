@@ -368,6 +368,10 @@ impl ConnectionTable {
         }
     }
 
+    pub(super) fn end_backoffs(&mut self, addresses: &[SocketAddr]) {
+        self.backoffs.retain(|address, _| !addresses.contains(address));
+    }
+
     /// An address has answered after this time. Ends its backoff.
     pub(super) fn note_answer(&mut self, address: SocketAddr, round_trip: Duration) {
         self.backoffs.remove(&address);

@@ -15,7 +15,8 @@ use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refus
 use super::connection_table::DialTarget;
 use super::path_probe::wait_for_path;
 use super::stats::{ConnectionRefusal, DiscardReason};
-use super::{HandshakeLimit, Shared, TransportEvent};
+use super::uplink_pace::{UplinkDial, UplinkPace};
+use super::{HandshakeLimit, PeerPriority, Shared, TransportEvent};
 
 /// Server name in the TLS handshake. It is ignored, because nodes are identified by their keys.
 const SERVER_NAME: &str = "hivemind";
@@ -140,14 +141,48 @@ async fn first_answer<T: Send + 'static>(
 }
 
 async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
-    if shared.connection_table().needs_path_probe(address) {
-        let socket = shared.socket.clone();
-        let probe = async move {
-            wait_for_path(&socket, address).await;
-            Ok(())
-        };
-        first_answer(shared, address, probe).await?;
+    let key = match target {
+        DialTarget::Key(key) => Some(key),
+        DialTarget::Address(_) => None,
+    };
+    if shared.ship_links.ship_towards(key).is_some() {
+        let is_minor = key.is_some_and(|key| shared.peer_priorities.of(key) == PeerPriority::Member);
+        return connect_from_ship(shared, UplinkDial { target: *target, is_minor }, address).await;
     }
+    if shared.connection_table().needs_path_probe(address) {
+        probe_path(shared, address, None).await?;
+    }
+    shake_hands(shared, target, address).await
+}
+
+async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
+    if !shared.uplink_pace().take_dial(dial) {
+        return Err(ConnectionRefusal::Handshake);
+    }
+    if !shared.uplink_pace().take_blind_handshake(dial) {
+        probe_path(shared, address, Some(dial)).await.inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
+    }
+    let result = shake_hands(shared, &dial.target, address).await;
+    match &result {
+        Ok(_) => *shared.uplink_pace() = UplinkPace::default(),
+        Err(reason) => shared.uplink_pace().on_failed_handshake(dial, *reason),
+    }
+    result
+}
+
+async fn probe_path(shared: &Arc<Shared>, address: SocketAddr, uplink_dial: Option<UplinkDial>) -> Result<(), ConnectionRefusal> {
+    let probing = Arc::clone(shared);
+    // A dial that has failed still listens for a late answer, but must leave the few probes of a ship to the next one.
+    let ends_at = Instant::now() + shared.settings.handshake_timeout;
+    let probe = async move {
+        let may_probe = || uplink_dial.is_none_or(|dial| Instant::now() < ends_at && probing.uplink_pace().take_probe(dial));
+        wait_for_path(&probing.socket, address, may_probe).await;
+        Ok(())
+    };
+    first_answer(shared, address, probe).await
+}
+
+async fn shake_hands(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
     let started = Instant::now();
     let mut connecting = shared.endpoint.connect(address, SERVER_NAME).map_err(|_| ConnectionRefusal::Handshake)?;
     let server_hello = async move {

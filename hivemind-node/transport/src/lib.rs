@@ -32,9 +32,11 @@ mod quic_runtime;
 mod random_loss;
 mod send_queue;
 mod settings;
+mod ship_links;
 mod stats;
 mod tls;
 mod udp_socket;
+mod uplink_pace;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -63,6 +65,7 @@ pub use inbox::{Inbox, TransportEvent};
 pub use partition_filter::PartitionFilter;
 pub use path_probe::{has_listener, has_small_mtu, is_port_closed};
 pub use settings::{HandshakeLimit, TransportSettings};
+pub use ship_links::LinkBytes;
 pub use stats::{ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats};
 pub use tls::{ENROLL_ALPN, IdentityError, peer_certificate, peer_public_key};
 pub use udp_socket::open as open_udp_socket;
@@ -74,7 +77,9 @@ use hello::Hello;
 use hivemind_pki::{NodeIdentity, Validity};
 use inbox::{InboxSender, inbox};
 use quic_runtime::QuicRuntime;
+use ship_links::ShipLinks;
 use udp_socket::ClosableSocket;
+use uplink_pace::UplinkPace;
 
 /// Maximum time to send the close messages to the peers. QUIC would also wait for data in flight (RFC 9000 section 10.2), which is
 /// not needed here.
@@ -119,6 +124,8 @@ struct Shared {
     counters: stats::Counters,
     filter: PartitionFilter,
     peer_priorities: PeerPriorities,
+    ship_links: ShipLinks,
+    uplink_pace: Mutex<UplinkPace>,
     inbox: InboxSender,
     links: link_meter::LinkReports,
     settings: TransportSettings,
@@ -167,6 +174,8 @@ impl Transport {
             counters: stats::Counters::default(),
             filter: PartitionFilter::default(),
             peer_priorities: PeerPriorities::default(),
+            ship_links: ShipLinks::default(),
+            uplink_pace: Mutex::default(),
             inbox,
             links: link_meter::LinkReports::default(),
             dials: Semaphore::new(settings.max_dials),
@@ -229,6 +238,8 @@ impl Transport {
     /// # Errors
     /// [`IdentityError`]: the old certificate stays in use.
     pub fn replace_identity(&self, identity: &NodeIdentity) -> Result<(), IdentityError> {
+        // The shore may accept this one.
+        *self.shared.uplink_pace() = UplinkPace::default();
         self.shared.certificate_resolver.replace_identity(identity)
     }
 
@@ -275,6 +286,21 @@ impl Transport {
     /// Only the first call has an effect. The function must not call this transport.
     pub fn set_peer_priorities(&self, priority: impl Fn(&PublicKey) -> PeerPriority + Send + Sync + 'static) {
         self.shared.peer_priorities.set(priority);
+    }
+
+    /// Sets the function that names the ship whose link lies between this node and a peer, or a seed without a known key. Failing dials
+    /// across such a link are limited.
+    ///
+    /// Only the first call has an effect. The function must not call this transport.
+    #[doc(hidden)]
+    pub fn set_ship_links(&self, ship_towards: impl Fn(Option<&PublicKey>) -> Option<String> + Send + Sync + 'static) {
+        self.shared.ship_links.finder.get_or_init(|| Box::new(ship_towards));
+    }
+
+    /// The bytes of this node's connections across the link of each ship, since the start.
+    #[doc(hidden)]
+    pub fn ship_bytes(&self) -> BTreeMap<String, LinkBytes> {
+        self.shared.ship_links.totals()
     }
 
     /// Returns the counters since the start.
@@ -338,6 +364,10 @@ enum Enrollments {
 impl Shared {
     fn connection_table(&self) -> MutexGuard<'_, ConnectionTable> {
         self.connection_table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn uplink_pace(&self) -> MutexGuard<'_, UplinkPace> {
+        self.uplink_pace.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn forward_enrollment(&self, connection: quinn::Connection) -> Result<(), ConnectionRefusal> {

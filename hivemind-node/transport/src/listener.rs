@@ -97,14 +97,17 @@ async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: P
 
 /// Completes the handshake. Returns `None` if it is an enrollment connection, which is passed to the enrollment server.
 async fn complete_handshake(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     incoming: quinn::Incoming,
     arrivals: &AtomicUsize,
 ) -> Result<Option<EstablishedConnection>, ConnectionRefusal> {
     let connecting = incoming.accept().map_err(|error| refusal_reason(&error))?;
     let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
     match protocol_of(&connection).ok_or(ConnectionRefusal::Handshake)? {
-        Protocol::Enrollment => return shared.forward_enrollment(connection).map(|()| None),
+        Protocol::Enrollment => {
+count_if_from_ship(shared, &connection);
+return shared.forward_enrollment(connection).map(|()| None);
+}
         Protocol::Peers => {}
     }
     // Peers that arrive together must not all count on the same free place.
@@ -127,4 +130,17 @@ async fn complete_handshake(
         return Err(ConnectionRefusal::SelfConnection);
     }
     Ok(Some(established))
+}
+
+/// Members also use enrollment connections, for example for tunnels.
+fn count_if_from_ship(shared: &Arc<Shared>, connection: &quinn::Connection) {
+    let Some(peer) = peer_public_key(connection).filter(|peer| shared.ship_links.ship_towards(Some(peer)).is_some()) else { return };
+    shared.ship_links.opened(peer, connection);
+    let counting = Arc::clone(shared);
+    let connection = connection.clone();
+    // Not supervised: it ends with the connection.
+    shared.tasks.spawn(async move {
+        connection.closed().await;
+        counting.ship_links.closed(&connection);
+    });
 }

@@ -7,6 +7,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use hivemind_supervisor::Backoff;
 use quinn::udp::UdpSocketState;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
@@ -21,17 +22,21 @@ const LARGE: usize = 1_200;
 const FILL: u8 = 0x40;
 /// The time between two probes of a silent address.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The delay of a probe that must wait. It varies, so that each address gets its turn.
+const TURN_DELAYS: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_millis(200)).with_jitter(50, 150);
 /// The time between two probes in a check of the MTU.
 const MTU_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of small probes in that check. Large ones get twice as many chances.
 const MTU_ATTEMPTS: u32 = 5;
 
-/// Probes an address until any packet comes from it, or the socket is closed.
-pub(super) async fn wait_for_path(socket: &ClosableSocket, address: SocketAddr) {
+/// Probes an address until any packet comes from it, or the socket is closed. Each probe waits until `may_probe` allows it.
+pub(super) async fn wait_for_path(socket: &ClosableSocket, address: SocketAddr, may_probe: impl Fn() -> bool) {
     let mut answer = socket.next_packet_from(address);
     loop {
+        let pause = if may_probe() {
         socket.send_to(address, &[FILL; SMALL]);
-        if timeout(INTERVAL, &mut answer).await.is_ok() {
+        INTERVAL } else { TURN_DELAYS.delay_after(1) };
+        if timeout(pause, &mut answer).await.is_ok() {
             return;
         }
     }

@@ -42,8 +42,8 @@ use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_supervisor::{Supervisor, TaskOwner};
-use hivemind_transport::Transport;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
+use hivemind_transport::{LinkBytes, Transport};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
@@ -290,6 +290,12 @@ impl NodeHandle {
     /// Resolves to the node's current certificate in each TLS handshake.
     pub fn certificate_resolver(&self) -> Arc<dyn rustls::server::ResolvesServerCert> {
         self.transport.certificate_resolver()
+    }
+
+    /// The bytes of this node's connections across the link of each ship, since the start.
+    #[doc(hidden)]
+    pub fn ship_bytes(&self) -> impl Iterator<Item = (String, LinkBytes)> + use<> {
+        self.transport.ship_bytes().into_iter()
     }
 
     /// The latencies of the node, and the room on its disk.

@@ -194,6 +194,7 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
         text.sample("hivemind_known_members", &format!("{{state=\"{name}\"}}"), count);
     }
     sites::write_own(text, &view);
+    sites::write_bytes(text, &view, handle.ship_bytes());
     text.gauge("hivemind_members", "Members of the cluster.", view.cluster_state.member_ids().len());
     text.gauge("hivemind_neighborhoods", "Neighborhoods of the cluster.", view.cluster_state.neighborhood_count());
     text.gauge(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hivemind_api::model::MemberState;
 use hivemind_core::view::View;
+use hivemind_transport::LinkBytes;
 
 use super::text::{MetricsText, labels};
 use crate::conversions::state;
@@ -52,4 +53,14 @@ pub(super) fn write_hosts(text: &mut MetricsText, sites: &[SiteFigures]) {
 
 pub(super) fn write_own(text: &mut MetricsText, view: &View) {
     text.gauges("hivemind_site_info", "The site of the node, if it has one.", view.site().map(|site| (labels(&[("site", site)]), 1)));
+}
+
+pub(super) fn write_bytes(text: &mut MetricsText, view: &View, links: impl Iterator<Item = (String, LinkBytes)>) {
+    let is_aboard = view.cluster_state.is_aboard(view.node);
+    let samples = links.flat_map(|(ship, bytes)| {
+        let counts = if is_aboard { [("to_ship", bytes.received), ("from_ship", bytes.sent)] } else { [("to_ship", bytes.sent), ("from_ship", bytes.received)] };
+        counts.map(|(direction, count)| (labels(&[("site", &ship), ("direction", direction)]), count))
+    });
+    let help = "Bytes of the node's connections over the link of a ship, with IP and UDP headers. The sum over the nodes ashore is the traffic of that ship.";
+    text.family("hivemind_ship_bytes_total", "counter", help, samples);
 }
