@@ -72,6 +72,7 @@ pub mod internal {
     pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup, unconfirmed_backup};
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
+    pub use crate::machine::routing::ships::set_used_parts;
     pub use crate::node_message::backup::{BackupMessage, BackupStep, BackupTransfer};
     pub use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};
     pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;

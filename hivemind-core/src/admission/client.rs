@@ -196,6 +196,11 @@ impl Admission {
         }
     }
 
+    /// The event log has requested a snapshot.
+    pub(crate) fn expect_snapshot(&mut self) {
+        self.client.attempt.member_needs_snapshot = true;
+    }
+
     /// Requests a snapshot for a node that continues to work meanwhile, such as a voter.
     pub(crate) fn request_snapshot_as_member(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.client.attempt.member_needs_snapshot = true;

@@ -101,8 +101,9 @@ impl Configs {
         let jitter = ctx.rng.duration_below(pause);
         ctx.set_timer(pause / 2 + jitter, Timer::Compare { round });
         self.expire_requests(cluster, ctx);
-        self.ship_sync.ping_peer(ctx);
-        self.anti_entropy.queued.extend(self.ship_sync.due_peer(&self.subscribers, &mut self.responses, cluster.state, ctx));
+        if let Some(peer) = self.follow_shore(cluster, ctx) {
+            self.anti_entropy.queued.insert(peer);
+        }
         if !self.initial_sync.is_complete() {
             self.continue_initial_sync(cluster, ctx);
             return;
@@ -179,7 +180,10 @@ impl Configs {
     /// Starts an exchange. Call this only if [`AntiEntropy::is_comparing`] is false.
     pub(super) fn start_exchange(&mut self, peer: NodeId, previous: u32, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let index = cluster.state.position().index;
-        let buckets = self.with_common_tree(peer, index, cluster, |common| common.bucket_hashes());
+        let request = self.follow_request(peer, cluster.state, ctx).unwrap_or_else(|| {
+            let buckets = self.with_common_tree(peer, index, cluster, |common| common.bucket_hashes());
+            NodeMessage::Configs(ConfigsMessage::Compare { index, buckets })
+        });
         self.anti_entropy.outgoing = Some(OutgoingExchange {
             peer,
             up_to: index,
@@ -193,7 +197,7 @@ impl Configs {
         self.responses.expect_response(peer, ctx.now.time);
         // The first synchronization must not wait for a timeout because of a lost datagram.
         let channel = if self.initial_sync.is_complete() { Channel::Datagram } else { Channel::Ordered };
-        ctx.transmit(peer, channel, NodeMessage::Configs(ConfigsMessage::Compare { index, buckets }));
+        ctx.transmit(peer, channel, request);
     }
 
     /// Calls `read` with the part of the hash tree that this node and `peer` have in common, without members that
@@ -266,7 +270,7 @@ impl Configs {
         self.anti_entropy.incoming.as_ref().is_some_and(is_active) || self.fetches.is_fetching_elsewhere(sender)
     }
 
-    /// The store of the peer is equal. `complete`: whether it has finished its first synchronization.
+    /// The peer has nothing that this node lacks, apart from current fetches. `complete`: whether it has finished its first synchronization.
     pub(super) fn handle_in_sync(&mut self, sender: NodeId, complete: bool, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         self.mark_answered(sender, complete, false, false);
         self.continue_exchange(sender, cluster, ctx);

@@ -90,7 +90,7 @@ impl Configs {
         let InitialSync::FromPeer { tried } = &self.initial_sync else { return };
         let exhausted = tried.len() >= MAX_SYNC_SOURCES;
         let open = |peer: &NodeId| !tried.contains(peer) && !self.is_unavailable(*peer, cluster);
-        let sources: Vec<NodeId> = self.subscribers.full_peers(ctx.node).into_iter().chain(self.ship_sync.peer).filter(open).collect();
+        let sources: Vec<NodeId> = self.subscribers.full_peers(ctx.node).into_iter().chain(self.ship_sync.source()).filter(open).collect();
         let own_roles = cluster.state.member(ctx.node).into_iter().flat_map(|member| &member.roles);
         let preferred_roles: BTreeSet<&SectionKind> = own_roles.flat_map(|role| &role.bootstraps_from).collect();
         let is_preferred = |peer: &NodeId| {

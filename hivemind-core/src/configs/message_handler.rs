@@ -49,7 +49,7 @@ impl Configs {
                 let is_valid = buckets.is_empty() || buckets.len() == HASH_TREE_BUCKETS;
                 if is_valid {
                     self.handle_compare(sender, index, &buckets, cluster, ctx);
-                    self.ship_sync.record_comparison(sender, cluster.state, ctx);
+                    self.record_comparison(sender, cluster.state, ctx);
                 }
                 is_valid
             }

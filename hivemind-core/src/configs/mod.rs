@@ -15,17 +15,20 @@ mod neighborhood_replicas;
 mod own_config;
 mod placement;
 mod publish;
+mod ship_followers;
 mod ship_sync;
 mod store;
 mod subscribers;
 #[cfg(test)]
 mod tests;
 mod unresponsive_peers;
+mod used_parts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::internal::{ShipInterest, UsedPart};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
@@ -35,10 +38,12 @@ use self::fetch_queue::FetchQueue;
 pub(crate) use self::hash_tree::HASH_TREE_BUCKETS;
 use self::initial_sync::InitialSync;
 use self::own_config::OwnConfig;
+use self::ship_followers::Follower;
 use self::ship_sync::ShipSync;
 use self::store::{ConfigStore, InsertOutcome};
 use self::subscribers::Subscribers;
 use self::unresponsive_peers::UnresponsivePeers;
+use self::used_parts::UsedParts;
 use crate::cluster_state::{AbsentHost, ClusterState};
 use crate::context::{Context, Report};
 use crate::ids::{NodeId, SectionKind, Seq};
@@ -94,6 +99,11 @@ pub struct Configs {
     broadcasts: BroadcastTrees,
     responses: UnresponsivePeers,
     ship_sync: ShipSync,
+    /// What this node uses of other sites, if it is on a ship.
+    ship_interest: ShipInterest,
+    /// Ashore: the subscribers on ships that compare with this node.
+    followers: BTreeMap<NodeId, Follower>,
+    used_parts: UsedParts,
     /// The members of this node's neighborhood.
     neighborhood: OrdSet<NodeId>,
     /// The hosts that were down at the last event.
@@ -136,6 +146,9 @@ impl Configs {
             broadcasts: BroadcastTrees::default(),
             responses: UnresponsivePeers::default(),
             ship_sync: ShipSync::default(),
+            ship_interest: ShipInterest::default(),
+            followers: BTreeMap::new(),
+            used_parts: UsedParts::default(),
             neighborhood: OrdSet::new(),
             absent_hosts: OrdMap::new(),
             hosts_without_config: BTreeSet::new(),
@@ -153,6 +166,41 @@ impl Configs {
     /// The last configs of the hosts that were removed as failed, by their last ids.
     pub(crate) fn of_absent_hosts(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
         self.store.of_absent_hosts()
+    }
+
+    /// Sets the rule for the parts that ships use, and the services to which this node is limited aboard.
+    pub(crate) fn set_used_parts(&mut self, rule: UsedPart, services: Option<BTreeSet<String>>) {
+        self.used_parts = UsedParts::new(rule);
+        self.ship_interest.services = services;
+    }
+
+    /// Sets [`ShipInterest::hosts`].
+    pub(crate) fn set_wanted_hosts(&mut self, hosts: BTreeSet<NodeId>) {
+        for &member in self.ship_interest.hosts.symmetric_difference(&hosts) {
+            self.outputs.push_back(Output::ConfigChanged { member });
+            self.ship_sync.compare_soon();
+        }
+        self.ship_interest.hosts = hosts;
+    }
+
+    /// Whether this node, which is `own`, is on a ship that uses only some services of other sites.
+    pub(crate) fn is_limited(&self, own: NodeId, state: &ClusterState) -> bool {
+        self.ship_interest.is_limited() && state.is_aboard(own)
+    }
+
+    /// The part of a config from another site that this node keeps up to date.
+    pub(crate) fn used_part(&self, host: &MemberInfo, signed: &SignedConfig) -> Option<Arc<SignedConfig>> {
+        self.used_parts.reduce(&self.ship_interest, host, signed)
+    }
+
+    /// On a ship: the node from which the configs of other sites come.
+    pub(crate) fn ship_source(&self) -> Option<NodeId> {
+        self.ship_sync.source()
+    }
+
+    /// Whether configs have waited for events since the last call.
+    pub(crate) fn take_need_for_events(&mut self) -> bool {
+        std::mem::take(&mut self.ship_sync.needs_events)
     }
 
     /// The seq of the last version of the node's own config. 0 if there is none.
@@ -242,6 +290,13 @@ impl Configs {
         self.store.rebuild_hash_tree(&self.subscribers, cluster.state);
         self.hosts_without_config.clear();
         self.update_neighborhood(cluster, ctx);
+    }
+
+    /// Like [`handle_new_cluster_state`](Self::handle_new_cluster_state), while the membership of this node goes on.
+    pub(crate) fn handle_skipped_events(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
+        self.handle_new_cluster_state(cluster, ctx);
+        self.ship_sync.compare_soon();
+        self.check_holders(cluster, ctx);
     }
 
     /// Drops the configs of all other members. Without a member's key, this node could not check a signature.
@@ -430,7 +485,7 @@ impl Configs {
                 }
                 if let Some(entry) = self.store.entry(member) {
                     self.config_changed(&entry, ctx);
-                    self.ship_sync.pass_on(&entry, cluster.state, ctx);
+                    self.pass_to_ships(&entry, cluster.state, ctx);
                 }
                 Ok(true)
             }
@@ -440,7 +495,10 @@ impl Configs {
                 }
                 Ok(false)
             }
-            InsertOutcome::WaitingForJoin => Ok(false),
+            InsertOutcome::WaitingForJoin => {
+                self.ship_sync.needs_events = true;
+                Ok(false)
+            }
             InsertOutcome::Invalid(why) => {
                 from.iter().for_each(|sender| self.report_invalid(*sender, why, cluster, ctx));
                 Err(InvalidConfig)

@@ -14,12 +14,14 @@ mod event_tail;
 mod peer_penalties;
 mod pull;
 mod pull_server;
+mod ship_pace;
 #[cfg(test)]
 mod tests;
 
 use std::collections::VecDeque;
 
 pub use self::dissemination::GossipPeers;
+pub(crate) use self::ship_pace::EventPace;
 
 use self::dissemination::Dissemination;
 use self::event_tail::EventTail;
@@ -243,6 +245,34 @@ impl EventLog {
         }
     }
 
+    /// Like [`on_peer_position`](Self::on_peer_position), unless this node is on a ship that defers the events.
+    pub(crate) fn on_frame(&mut self, header: &Header, message: &NodeMessage, ctx: &mut Context<'_>) {
+        let own = self.position().index;
+        let is_from_shore = self.pull.ship.is_beyond_link(header.from, &self.cluster_state, ctx);
+        if !is_from_shore || !self.pull.ship.defers(header.from, header.index, message, own, ctx.now.time) {
+            self.on_peer_position(header.from, header.index, header.chain, ctx);
+        }
+    }
+
+    pub(crate) fn set_pace(&mut self, pace: EventPace) {
+        self.pull.ship.pace = pace;
+    }
+
+    /// On a ship: pulls the deferred events now.
+    pub(crate) fn catch_up(&mut self, ctx: &mut Context<'_>) {
+        if let Some((peer, index)) = self.pull.ship.shore
+            && index > self.position().index
+        {
+            self.pull.ship.await_events(index);
+            self.pull.on_peer_ahead(peer, index, &self.cluster_state, ctx);
+        }
+    }
+
+    /// Whether this node has requested a snapshot instead of deferred events.
+    pub(crate) fn skips_events(&self) -> bool {
+        self.pull.ship.has_requested_snapshot
+    }
+
     /// Handles a message about events.
     pub fn handle_message(&mut self, sender: NodeId, message: EventsMessage, peers: &GossipPeers, ctx: &mut Context<'_>) {
         match message {
@@ -285,8 +315,8 @@ impl EventLog {
     pub fn handle_timer(&mut self, timer: Timer, peers: &GossipPeers, ctx: &mut Context<'_>) {
         match timer {
             Timer::Pull { attempt } => {
-                if let Some(target) = self.pull.on_timer(attempt, &self.cluster_state, peers, ctx) {
-                    ctx.transmit(target, Channel::Ordered, NodeMessage::Events(EventsMessage::Pull { after: self.position() }));
+                if let Some((target, request)) = self.pull.on_timer(attempt, &self.cluster_state, peers, ctx) {
+                    ctx.transmit(target, Channel::Ordered, NodeMessage::Events(request));
                 }
             }
             Timer::Announce { round } => {
@@ -306,7 +336,7 @@ impl EventLog {
         let Some(last) = new.last().map(|logged| logged.index) else { return };
         let error = self.apply_signed(new, &batch.checkpoints, ctx).err();
         if self.position().index > before.index {
-            self.pull.on_success(sender, self.position().index);
+            self.pull.on_success(sender, &self.cluster_state, ctx);
             self.forward(sender, &before, false, peers, ctx);
         }
         match error {

@@ -1,17 +1,22 @@
 //! Pulls missing events from a peer: one pull at a time, after a random delay, preferably from a neighbor.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use super::dissemination::GossipPeers;
 use super::peer_penalties::{PeerFault, PeerPenalties};
+use super::ship_pace::{EventPace, ShipPace};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{Index, NodeId};
+use crate::message::EventsMessage;
 use crate::time::Time;
 use crate::timers::Timer;
 
 /// The number of peers that are remembered as ahead: this many whose key this node knows, and as many others.
 const MAX_CLAIMS: usize = 8;
+/// While a host of a ship waits for its turn, it looks for a neighbor with the events at this interval.
+const TURN_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The peers that have newer events, and the pull in progress.
 #[derive(Debug, Default)]
@@ -25,6 +30,7 @@ pub(super) struct PullState {
     attempt: u64,
     waiting: Option<Waiting>,
     penalties: PeerPenalties,
+    pub(super) ship: ShipPace,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -71,21 +77,25 @@ impl PullState {
 
     fn schedule(&mut self, ctx: &mut Context<'_>) {
         if self.waiting.is_none() {
-            self.attempt += 1;
-            self.waiting = Some(Waiting::Jitter);
             let jitter = ctx.rng.duration_below(ctx.settings.events.pull_jitter);
-            ctx.set_timer(jitter, Timer::Pull { attempt: self.attempt });
+            self.schedule_after(jitter, ctx);
         }
     }
 
-    /// The delay or the timeout of an attempt has passed. Returns the peer to pull from.
+    fn schedule_after(&mut self, delay: Duration, ctx: &mut Context<'_>) {
+        self.attempt += 1;
+        self.waiting = Some(Waiting::Jitter);
+        ctx.set_timer(delay, Timer::Pull { attempt: self.attempt });
+    }
+
+    /// The delay or the timeout of an attempt has passed. Returns the next request, and its recipient.
     pub(super) fn on_timer(
         &mut self,
         attempt: u64,
         cluster_state: &ClusterState,
         peers: &GossipPeers,
         ctx: &mut Context<'_>,
-    ) -> Option<NodeId> {
+    ) -> Option<(NodeId, EventsMessage)> {
         if attempt != self.attempt {
             return None;
         }
@@ -100,14 +110,30 @@ impl PullState {
         self.waiting = None;
         let after = cluster_state.position().index;
         self.remove_caught_up(after);
-        let Some(target) = self.choose_peer(cluster_state, peers, ctx) else {
+        let Some(mut target) = self.choose_peer(cluster_state, peers, ctx) else {
             self.give_up();
             return None;
         };
+        let mut request = EventsMessage::Pull { after: cluster_state.position() };
+        if let Some(home) = ctx.timers.links.home_voter.filter(|home| !self.failed.contains(home)) {
+            let last = self.claims.values().map(|claim| claim.index).max().unwrap_or(after);
+            // Only voters keep deferred events long enough, and any other voter would cost a connection.
+            let needs_voter = self.ship.pace == EventPace::Deferred || !self.claims.contains_key(&target);
+            if self.ship.takes_snapshot(last, cluster_state, peers) {
+                request = EventsMessage::ResyncRequest;
+                target = home;
+            } else if needs_voter && self.ship.is_beyond_link(target, cluster_state, ctx) {
+                target = home;
+            }
+        }
+        if request != EventsMessage::ResyncRequest && self.ship.waits_for_turn(target, cluster_state, peers, ctx) {
+            self.schedule_after(TURN_CHECK_INTERVAL, ctx);
+            return None;
+        }
         self.attempt += 1;
         self.waiting = Some(Waiting::Response { from: target, after, sent_at: ctx.now.time });
         ctx.set_timer(ctx.settings.events.pull_timeout, Timer::Pull { attempt: self.attempt });
-        Some(target)
+        Some((target, request))
     }
 
     /// Chooses a peer that is ahead: preferably a neighbor, then a remote peer, and a voter last.
@@ -211,10 +237,12 @@ impl PullState {
         self.penalties.penalize(peer, fault, ctx);
     }
 
-    /// `peer` sent valid new events up to `index`.
-    pub(super) fn on_success(&mut self, peer: NodeId, index: Index) {
+    /// `peer` sent valid new events.
+    pub(super) fn on_success(&mut self, peer: NodeId, cluster_state: &ClusterState, ctx: &Context<'_>) {
         self.penalties.forgive(peer);
-        self.remove_caught_up(index);
+        self.remove_caught_up(cluster_state.position().index);
+        let is_from_shore = self.ship.is_beyond_link(peer, cluster_state, ctx);
+        self.ship.on_events(is_from_shore, self.claims.is_empty());
     }
 
     /// Whether `peer` sent false data recently. Events that it pushes are ignored.
@@ -233,7 +261,7 @@ impl PullState {
 
     /// Resets everything but the attempt number, so that old timers do nothing.
     pub(super) fn reset(&mut self) {
-        *self = PullState { attempt: self.attempt + 1, ..PullState::default() };
+        *self = PullState { attempt: self.attempt + 1, ship: self.ship.restarted(), ..PullState::default() };
     }
 }
 

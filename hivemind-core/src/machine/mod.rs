@@ -505,6 +505,9 @@ impl Machine {
                 let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
                 if let Some(log) = self.event_log.as_mut().filter(|_| self.phase == Phase::Member) {
                     log.handle_timer(timer, &peers, &mut context!(self));
+                    if log.skips_events() {
+                        self.admission.expect_snapshot();
+                    }
                 }
             }
             Timer::Admission { .. } if self.admission.may_continue_alone(&own_membership!(self), &context!(self)) => {

@@ -1,5 +1,6 @@
 //! Collects what has changed, and builds the next view from it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -13,7 +14,10 @@ use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::settings::Settings;
 use crate::view::{Condition, View, ViewChanges};
+use crate::wire::host_config::SignedConfig;
 use crate::wire::site::SiteName;
+
+type ConfigMap = OrdMap<NodeId, Arc<SignedConfig>>;
 
 #[derive(Default)]
 pub(super) struct ViewBuilder {
@@ -28,6 +32,8 @@ pub(super) struct ViewBuilder {
     overdue_restarts: OrdSet<NodeId>,
     port_trials: Option<Arc<PortTrials>>,
     returning_hosts: ReturningHosts,
+    /// On a limited ship: the used part of each config from another site.
+    used_parts: BTreeMap<NodeId, Option<Arc<SignedConfig>>>,
     current: Option<Arc<View>>,
 }
 
@@ -81,6 +87,23 @@ impl ViewBuilder {
         }
     }
 
+    /// The unused parts of configs are not kept up to date, so no reader may see them.
+    fn without_unused(&mut self, held: &ConfigMap, view: &View, configs: &Configs) -> ConfigMap {
+        let mut used = ConfigMap::new();
+        for (&node, signed) in held {
+            let part = match view.cluster_state.host(node) {
+                Some(host) if host.site() != view.site() => {
+                    self.used_parts.entry(node).or_insert_with(|| configs.used_part(host, signed)).clone()
+                }
+                Some(_) | None => Some(Arc::clone(signed)),
+            };
+            if let Some(part) = part {
+                used.insert(node, part);
+            }
+        }
+        used
+    }
+
     /// Replaces the current view. Returns the new one, and what has changed.
     pub(super) fn build(
         &mut self,
@@ -100,6 +123,11 @@ impl ViewBuilder {
             condition,
         };
         let mut last_configs = configs.of_absent_hosts().clone();
+        self.used_parts.retain(|host, _| !changed.everything && !changed.configs.contains(host) && !changed.members.contains(host));
+        if configs.is_limited(node, cluster.state) {
+            view.configs = self.without_unused(&view.configs, &view, configs);
+            last_configs = self.without_unused(&last_configs, &view, configs);
+        }
         // Clients must not get the addresses of a failed voter, although it stays a member.
         let hides_own_site = settings.has_bug(InjectedBug::CutOffSiteHidesItself);
         for failed in cluster.state.failed().filter(|member| hides_own_site || cluster.state.has_failed_for(*member, node)) {

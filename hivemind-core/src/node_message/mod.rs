@@ -10,6 +10,7 @@ mod handover;
 mod interest;
 pub(crate) mod items;
 mod peer;
+pub(crate) mod ship;
 mod site;
 
 use bytes::Bytes;
@@ -22,6 +23,7 @@ use self::comparison::ComparisonMessage;
 pub(crate) use self::handover::HandoverMessage;
 pub(crate) use self::interest::Interest;
 pub(crate) use self::peer::{EncodedPeerMessage, PeerMessage};
+use self::ship::ShipMessage;
 pub(crate) use self::site::SiteMessage;
 use crate::control_outcome::ControlOutcome;
 use crate::error::WireError;
@@ -68,6 +70,7 @@ pub(crate) enum NodeMessage {
         group: GroupId,
         interest: Interest,
     },
+    Ship(ShipMessage),
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     #[serde(skip)]

@@ -8,13 +8,12 @@ use std::time::Duration;
 
 use imbl::OrdMap;
 
+use super::announcements::Announcements;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
-use crate::frame::Channel;
-use crate::ids::{Index, NodeId};
+use crate::ids::NodeId;
 use crate::links::{neighborhood_patience, review_interval, ship_keepalive_interval};
-use crate::message::EventsMessage;
-use crate::node_message::{NodeMessage, SiteMessage};
+use crate::node_message::SiteMessage;
 use crate::settings::Settings;
 use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
@@ -22,8 +21,6 @@ use crate::wire::timing::Timing;
 
 /// The maximum number of members that are marked in one review, so that other proposals find room.
 const MAX_MARKS: usize = 256;
-/// A voter announces new events to its ships this many times in a row. After that, only once per keepalive.
-const ANNOUNCEMENT_BURST: u32 = 32;
 
 #[derive(Debug, Default)]
 pub(super) struct Contacts {
@@ -40,10 +37,7 @@ pub(super) struct Contacts {
     next_review: Time,
     /// Since when this node has led without a pause. Before that, it may have been cut off itself.
     leads_since: Option<Time>,
-    /// The last event that the ships of this voter were told of.
-    announced: Index,
-    /// When the whole [`ANNOUNCEMENT_BURST`] is available again.
-    burst_restored_at: Time,
+    pub(super) announcements: Announcements,
 }
 
 /// A host of a ship is cut off if its keepalive is 90 s late, by default.
@@ -64,6 +58,7 @@ impl Contacts {
         self.failed_aboard.extend(failed.iter().copied().filter(is_confirmed));
         self.has_new_home |= self.set_home(host, ctx.node);
         self.unshared_homed.insert(host);
+        self.announcements.handle_keepalive(host, state);
     }
 
     /// Returns whether that is a change. Otherwise, the map keeps its memory, which the view shares.
@@ -91,7 +86,7 @@ impl Contacts {
         } else if was_paused || self.leads_since.is_none() {
             self.leads_since = Some(now);
         }
-        self.announce_events(state, ctx);
+        self.announcements.tick(&self.home_voters, state, ctx);
         let is_due = now >= self.next_review;
         if is_due || self.has_new_home {
             self.share(state, ctx);
@@ -153,21 +148,5 @@ impl Contacts {
             "a new leader listens before it marks"
         );
         silent
-    }
-
-    /// Tells the ships of this voter that there are new events. In a busy cluster they get many at once, which takes fewer bytes.
-    fn announce_events(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
-        let now = ctx.now.time;
-        let interval = ship_keepalive_interval(ctx.settings);
-        let is_used_up = self.burst_restored_at.since(now) > interval * ANNOUNCEMENT_BURST;
-        if self.home_voters.is_empty() || self.announced == state.position().index || is_used_up {
-            return;
-        }
-        self.announced = state.position().index;
-        self.burst_restored_at = self.burst_restored_at.max(now) + interval;
-        let own = ctx.node;
-        for (host, _) in self.home_voters.iter().filter(|(_, voter)| **voter == own) {
-            ctx.transmit(*host, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
-        }
     }
 }

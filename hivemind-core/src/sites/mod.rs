@@ -3,12 +3,14 @@
 //! | module | runs on | job |
 //! |---|---|---|
 //! | `uplink` | hosts of ships | keeps one connection ashore |
-//! | `contacts` | voters | finds the members that are cut off, and tells ships of new events |
+//! | `contacts` | voters | finds the members that are cut off |
+//! | `announcements` | voters | tells ships of the events that they need |
 //! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
 //!
 //! Silence between sites does not show which side has failed. So this subsystem only marks or hides members, and ends no membership.
 //! It stores nothing. A node that loses one of these jobs forgets what it knew there, and counts silence from zero if the job returns.
 
+mod announcements;
 mod contacts;
 mod poll;
 mod uplink;
@@ -21,14 +23,15 @@ use imbl::{OrdMap, OrdSet};
 use self::contacts::Contacts;
 use self::uplink::Uplink;
 use self::watch::{Situation, Watch};
-use crate::cluster_state::ClusterState;
+use crate::cluster_state::{ClusterState, NodeIdSet};
 use crate::context::{Context, DropReason};
 use crate::frame::Channel;
-use crate::ids::NodeId;
+use crate::ids::{Index, NodeId};
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::{NodeMessage, SiteMessage};
 use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::event::Event;
 use crate::wire::feature::SITES;
 use crate::wire::site::SiteName;
 
@@ -135,6 +138,28 @@ impl Sites {
         if state.raft_members().contains_key(&ctx.node) && state.site_of(node).is_some() {
             self.contacts.record(node, ctx.now.time);
         }
+    }
+
+    /// `is_departure`: the event says that an ephemeral host is gone.
+    pub(crate) fn handle_event(&mut self, index: Index, event: &Event, is_departure: bool, state: &ClusterState, own: NodeId) {
+        if state.is_voter(own) {
+            self.contacts.announcements.handle_event(index, event, is_departure, state);
+        }
+    }
+
+    /// A host aboard has the events up to `index`, and names the members that it uses.
+    pub(crate) fn handle_uses(&mut self, host: NodeId, index: Index, members: Option<NodeIdSet>) {
+        self.contacts.announcements.handle_uses(host, index, members);
+    }
+
+    /// On a ship: names these members to the home voter, unless it knows them. `None`: all.
+    pub(crate) fn report_use(&mut self, members: Option<NodeIdSet>, state: &ClusterState, ctx: &mut Context<'_>) {
+        self.uplink.report_use(members, state, ctx);
+    }
+
+    /// Has the home voter repeat its last announcement, if this node still lacks the event.
+    pub(crate) fn repeat_use(&mut self) {
+        self.uplink.reported = None;
     }
 
     pub(crate) fn handle_pong(&mut self, sender: NodeId, token: u64, state: &ClusterState, ctx: &Context<'_>) {

@@ -11,10 +11,13 @@
 
 use std::time::Duration;
 
-use crate::cluster_state::ClusterState;
+use crate::cluster_state::{ClusterState, NodeIdSet};
 use crate::context::Context;
+use crate::frame::Channel;
 use crate::ids::NodeId;
 use crate::links::ship_keepalive_interval;
+use crate::node_message::NodeMessage;
+use crate::node_message::ship::ShipMessage;
 use crate::rendezvous_hash::rank;
 use crate::time::Time;
 
@@ -22,6 +25,8 @@ use crate::time::Time;
 const RETRY: Duration = Duration::from_millis(1_500);
 /// The number of keepalives after which the next voter is tried.
 const ATTEMPTS: usize = 3;
+/// The used members are named again after this time, in case the voter has forgotten them.
+const REPORT_INTERVAL: Duration = Duration::from_mins(30);
 
 #[derive(Debug, Default)]
 pub(super) struct Uplink {
@@ -37,6 +42,8 @@ pub(super) struct Uplink {
     leaderless: usize,
     /// When the last keepalive was sent. `None`: the next one is due at once.
     sent_at: Option<Time>,
+    /// The used members that were named over the current connection, and when.
+    pub(super) reported: Option<(Option<NodeIdSet>, Time)>,
 }
 
 impl Uplink {
@@ -100,12 +107,25 @@ impl Uplink {
 
     pub(super) fn handle_ack(&mut self, voter: NodeId, is_degraded: bool) {
         if self.target == Some(voter) {
+            // An announcement may have been lost meanwhile.
+            if !self.is_connected || self.unanswered > 1 {
+                self.reported = None;
+            }
             self.is_connected = true;
             self.is_target_degraded = is_degraded;
             self.unanswered = 0;
         } else if self.target.is_some() && !self.is_connected {
             // The handshake took long. Another keepalive tells the voters which of them has the last word.
             *self = Uplink { target: Some(voter), ..Uplink::default() };
+        }
+    }
+
+    pub(super) fn report_use(&mut self, members: Option<NodeIdSet>, state: &ClusterState, ctx: &mut Context<'_>) {
+        let Some(voter) = self.home_voter() else { return };
+        let now = ctx.now.time;
+        if self.reported.as_ref().is_none_or(|(known, at)| *known != members || now.since(*at) >= REPORT_INTERVAL) {
+            self.reported = Some((members.clone(), now));
+            ctx.transmit(voter, Channel::Ordered, NodeMessage::Ship(ShipMessage::Uses { index: state.position().index, members }));
         }
     }
 

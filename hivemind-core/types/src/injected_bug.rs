@@ -119,4 +119,6 @@ pub enum InjectedBug {
     StopLeavesLog,
     /// S18: the voters of a state machine do not compare their results.
     ResultsNotCompared,
+    /// L6: a ship gets each change of a config, although it does not use it.
+    UnusedChangesSent,
 }

@@ -2,6 +2,7 @@
 
 pub use crate::port_trials::{HostTrials, PortState, PortTrials};
 pub use crate::released::operations::check_encoding;
+pub use crate::ship_interest::{ShipInterest, UsedPart};
 pub use crate::wire::rollout::drained_label;
 
 /// Deserializes a free text from another node as short, printable ASCII.
@@ -16,3 +17,6 @@ pub fn printable<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D:
 pub fn fit_one_host<'a>(roles: impl Iterator<Item = &'a crate::ids::SectionKind>) -> bool {
     crate::wire::member_info::fit_one_host(roles)
 }
+
+/// The section with what programs have announced on a host while its site was cut off. The node publishes it, and no role declares it.
+pub const ANNOUNCED_SECTION: &str = "hivemind-announced";

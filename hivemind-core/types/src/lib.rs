@@ -22,6 +22,7 @@ mod released;
 pub mod rng;
 pub mod role;
 pub mod settings;
+mod ship_interest;
 pub mod size_text;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

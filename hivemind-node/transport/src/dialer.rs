@@ -15,7 +15,7 @@ use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refus
 use super::connection_table::DialTarget;
 use super::path_probe::wait_for_path;
 use super::stats::{ConnectionRefusal, DiscardReason};
-use super::uplink_pace::{UplinkDial, UplinkPace};
+use super::uplink_pace::{PeerKind, UplinkDial, UplinkPace};
 use super::{HandshakeLimit, PeerPriority, Shared, TransportEvent};
 
 /// Server name in the TLS handshake. It is ignored, because nodes are identified by their keys.
@@ -146,8 +146,12 @@ async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr)
         DialTarget::Address(_) => None,
     };
     if shared.ship_links.ship_towards(key).is_some() {
-        let is_minor = key.is_some_and(|key| shared.peer_priorities.of(key) == PeerPriority::Member);
-        return connect_from_ship(shared, UplinkDial { target: *target, is_minor }, address).await;
+        let kind = match key {
+            None => PeerKind::Seed,
+            Some(key) if shared.peer_priorities.of(key) == PeerPriority::Member => PeerKind::Minor,
+            Some(_) => PeerKind::Voter,
+        };
+        return connect_from_ship(shared, UplinkDial { target: *target, address, kind }).await;
     }
     if shared.connection_table().needs_path_probe(address) {
         probe_path(shared, address, None).await?;
@@ -155,14 +159,14 @@ async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr)
     shake_hands(shared, target, address).await
 }
 
-async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
+async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial) -> Result<EstablishedConnection, ConnectionRefusal> {
     if !shared.uplink_pace().take_dial(dial) {
         return Err(ConnectionRefusal::Handshake);
     }
     if !shared.uplink_pace().take_blind_handshake(dial) {
-        probe_path(shared, address, Some(dial)).await.inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
+        probe_path(shared, dial.address, Some(dial)).await.inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
     }
-    let result = shake_hands(shared, &dial.target, address).await;
+    let result = shake_hands(shared, &dial.target, dial.address).await;
     match &result {
         Ok(_) => *shared.uplink_pace() = UplinkPace::default(),
         Err(reason) => shared.uplink_pace().on_failed_handshake(dial, *reason),

@@ -105,9 +105,9 @@ async fn complete_handshake(
     let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
     match protocol_of(&connection).ok_or(ConnectionRefusal::Handshake)? {
         Protocol::Enrollment => {
-count_if_from_ship(shared, &connection);
-return shared.forward_enrollment(connection).map(|()| None);
-}
+            count_if_from_ship(shared, &connection);
+            return shared.forward_enrollment(connection).map(|()| None);
+        }
         Protocol::Peers => {}
     }
     // Peers that arrive together must not all count on the same free place.

@@ -34,8 +34,11 @@ pub(super) async fn wait_for_path(socket: &ClosableSocket, address: SocketAddr, 
     let mut answer = socket.next_packet_from(address);
     loop {
         let pause = if may_probe() {
-        socket.send_to(address, &[FILL; SMALL]);
-        INTERVAL } else { TURN_DELAYS.delay_after(1) };
+            socket.send_to(address, &[FILL; SMALL]);
+            INTERVAL
+        } else {
+            TURN_DELAYS.delay_after(1)
+        };
         if timeout(pause, &mut answer).await.is_ok() {
             return;
         }

@@ -82,6 +82,7 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
         | NodeMessage::Runs(_)
         | NodeMessage::Comparison { .. }
         | NodeMessage::Clock(_)
+        | NodeMessage::Ship(_)
         | NodeMessage::Handover { .. }
         | NodeMessage::Backup(_)
         | NodeMessage::Interest { .. }

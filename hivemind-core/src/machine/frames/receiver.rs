@@ -83,6 +83,7 @@ impl Machine {
         // The event log believes only the voters that it knows, and all of them may be gone.
         if matches!(message, NodeMessage::Events(EventsMessage::Compacted { floor }) if floor > log.position().index.next())
             && self.phase == Phase::Member
+            && self.timers.links.home_voter.is_none()
             && self.admission.on_events_compacted(peer, &own_membership!(self), &mut context!(self))
         {
             self.start_resync_for(header.from);
@@ -207,7 +208,7 @@ impl Machine {
             }
             NodeMessage::Membership(MembershipMessage::Ping { token }) if !is_member => answer_ping(peer, token, &mut context!(self)),
             message if is_member => {
-                log.on_peer_position(header.from, header.index, header.chain, &mut context!(self));
+                log.on_frame(&header, &message, &mut context!(self));
                 self.dispatch(header.from, message)?;
             }
             _ => {}

@@ -45,6 +45,7 @@ impl Machine {
                 self.become_member();
             }
             Some(AdmissionOutput::Resync) => self.start_resync(),
+            Some(AdmissionOutput::Install(snapshot)) if self.can_skip_to(&snapshot.cluster_state) => self.skip_to(*snapshot),
             Some(AdmissionOutput::Install(snapshot)) => {
                 self.install_snapshot(*snapshot);
                 self.become_member();
@@ -125,6 +126,7 @@ impl Machine {
         }
         self.update_raft_members();
         self.store_recovery_key();
+        self.sites.repeat_use();
         let Some(log) = &self.event_log else { return };
         self.views.changed.merge(ViewChanges::everything());
         cluster_state_cache::save_cluster_state(log.cluster_state(), &mut self.out);
@@ -434,10 +436,10 @@ impl Machine {
         }
         self.admission.handle_check_timer(&own_membership!(self), &mut context!(self));
         if self.phase == Phase::Member {
-            if let Some(command) = self.copies.due_report(&self.host_view())
-                && !self.has_own_proposal()
-            {
-                self.propose(command, ProposalOrigin::Node);
+            if !self.has_own_proposal() {
+                for command in self.copies.due_reports(&self.host_view()) {
+                    self.propose(command, ProposalOrigin::Node);
+                }
             }
             self.with_copies(RegionCopies::continue_moves);
             self.with_copies(RegionCopies::review_copies);

@@ -97,6 +97,7 @@ impl Machine {
         if let Some(log) = &self.event_log {
             self.membership.set_voters(log.cluster_state().voters().collect());
             self.membership.connect_from_behind_nat(log.cluster_state(), &mut context!(self));
+            self.sites.handle_event(position.index, &event, is_departure, log.cluster_state(), own);
             self.configs.handle_event(&event, &cluster_context(log, &self.membership), &mut context!(self));
         }
         self.update_raft_members();
@@ -134,7 +135,7 @@ impl Machine {
         }
     }
 
-    fn on_member_left(&mut self, node: NodeId) {
+    pub(super) fn on_member_left(&mut self, node: NodeId) {
         self.views.changed.members.insert(node);
         self.views.changed.reachability.insert(node);
         self.peers.remove(node);

@@ -65,6 +65,7 @@ impl Machine {
             NodeMessage::Backup(message) => return self.dispatch_backup(from, message),
             NodeMessage::Clock(message) => self.steady_clock.handle_message(from, message, &mut context!(self)),
             NodeMessage::Handover { group, message } => self.with_copies(|copies, host| copies.handle_handover(from, group, message, host)),
+            NodeMessage::Ship(message) => return self.handle_ship_message(from, message),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),
             NodeMessage::Problems(message) => return self.handle_problems_message(from, message),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),

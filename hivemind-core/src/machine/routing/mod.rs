@@ -10,5 +10,6 @@ mod messages;
 pub(super) mod outputs;
 mod roles;
 mod runs;
+pub(crate) mod ships;
 mod sites;
 mod sources;

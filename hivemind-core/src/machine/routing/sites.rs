@@ -24,6 +24,7 @@ impl Machine {
         self.views.set_home_voters(self.sites.home_voters(self.node()));
         self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
         self.adopt_reach();
+        self.update_ship_use();
         for mark in marks {
             self.propose(mark, ProposalOrigin::Node);
         }

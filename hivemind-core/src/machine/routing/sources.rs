@@ -102,6 +102,10 @@ impl Machine {
         let kinds = || self.profile.roles.iter().flat_map(|role| &role.subscribes);
         let others = state.members().values().filter(|member| member.name != self.profile.name);
         let mut publishers = others.filter(|member| kinds().any(|kind| member.publishes(kind)));
-        publishers.all(|member| self.configs.by_member().contains_key(&member.node))
+        // A limited ship never gets the configs of the hosts that it does not use.
+        let is_limited = self.configs.is_limited(self.node(), state);
+        publishers.all(|member| {
+            self.configs.by_member().contains_key(&member.node) || (is_limited && member.site() != state.site_of(self.node()))
+        })
     }
 }

@@ -164,6 +164,9 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         let hint =
             if shown_name.contains('.') { String::new() } else { format!(". Names have a zone, for example {shown_name}.node.hive") };
         printer.note(&format!("no running host publishes this name{reason}; `hivemind members --all` also lists the others{hint}"));
+        if !server.is_remote() && server.settings().is_ok_and(|settings| settings.behind_nat) {
+            printer.note("of other sites, a ship knows only the services in its setting `remote_services`; `hivemind config` shows it");
+        }
     }
     if !explanation.complete {
         printer.note("this node may not know all configs; ask a node with the role observer or dns_processor");

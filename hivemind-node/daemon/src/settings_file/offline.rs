@@ -2,6 +2,8 @@
 
 use hivemind_core::role::SettingValue;
 use hivemind_runtime::{CopyPrefixes, NodeBuilder};
+use hivemind_sections::catalog::names;
+use hivemind_sections::internal::RemoteServices;
 
 use super::toml_document::SettingsDocument;
 
@@ -12,6 +14,7 @@ const MAX_QUEUE_BYTES: u64 = 4 << 30;
 pub(crate) struct OfflineSettings {
     max_queue_bytes: u64,
     copy_prefixes: CopyPrefixes,
+    remote_services: Vec<String>,
     keeps_silent_instances: bool,
 }
 
@@ -20,10 +23,12 @@ impl OfflineSettings {
     pub(super) fn read(document: &mut SettingsDocument) -> Self {
         let max_queue_bytes = document.get("max_queue_size", |value| value.size(1 << 20, MAX_QUEUE_BYTES));
         let copy_prefixes = document.get("copy_prefixes", |value| CopyPrefixes::new(value.texts()?).map_err(|error| error.to_string()));
+        let remote_services = document.get("remote_services", service_names);
         let keeps_silent_instances = document.get("keep_silent_instances", SettingValue::boolean).unwrap_or(true);
         OfflineSettings {
             max_queue_bytes: max_queue_bytes.unwrap_or_default(),
             copy_prefixes: copy_prefixes.unwrap_or_default(),
+            remote_services: remote_services.unwrap_or_else(|| vec![RemoteServices::ALL.to_owned()]),
             keeps_silent_instances,
         }
     }
@@ -32,6 +37,7 @@ impl OfflineSettings {
         builder
             .max_queue_size(self.max_queue_bytes)
             .copy_prefixes(self.copy_prefixes.clone())
+            .remote_services(&self.remote_services)
             .keep_silent_instances(self.keeps_silent_instances)
     }
 
@@ -39,7 +45,17 @@ impl OfflineSettings {
     pub(crate) fn changes(&self, new: &Self) -> impl Iterator<Item = String> {
         let size = (self.max_queue_bytes != new.max_queue_bytes).then_some("max_queue_size");
         let prefixes = (self.copy_prefixes != new.copy_prefixes).then_some("copy_prefixes");
+        let services = (self.remote_services != new.remote_services).then_some("remote_services");
         let keeps = (self.keeps_silent_instances != new.keeps_silent_instances).then_some("keep_silent_instances");
-        size.into_iter().chain(prefixes).chain(keeps).map(str::to_owned)
+        size.into_iter().chain(prefixes).chain(services).chain(keeps).map(str::to_owned)
     }
+}
+
+fn service_names(value: &SettingValue) -> Result<Vec<String>, String> {
+    let parse = |name: &str| match name {
+        RemoteServices::ALL => Ok(name.to_owned()),
+        _ => names::parse_name(name)
+            .map_err(|error| format!("{name:?} is not the name of a service: {error}; write whole names, or \"*\" for all")),
+    };
+    value.texts()?.iter().map(String::as_str).map(parse).collect()
 }

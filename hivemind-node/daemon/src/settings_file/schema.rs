@@ -110,6 +110,11 @@ fn node_settings() -> Vec<Setting> {
             [],
             "Folders of keys to which this host limits its copies of tables: [\"settings/\", \"ships/aurora/\"]. A read of other keys needs a voter. Empty: all keys.",
         ),
+        Setting::new(
+            "remote_services",
+            ["*"],
+            "On a ship: the services of other sites that this host knows: [\"web\", \"db\"]. Changes of others do not cross the link. Give all hosts of a ship the same list. Empty: none.",
+        ),
     ]
 }
 

@@ -50,6 +50,7 @@ use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use errand_budget::ErrandBudget;
+use hivemind_sections::internal::{RemoteServices, used_part};
 use hivemind_storage::Storage;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
@@ -139,6 +140,11 @@ impl Driver {
         })
     }
 
+    /// Call this on each node, because a node ashore needs the same rule as the ships that follow it.
+    pub(crate) fn set_remote_services(&mut self, services: &RemoteServices) {
+        hivemind_core::internal::set_used_parts(&mut self.machine, used_part, services.labels().cloned());
+    }
+
     pub(crate) fn status(&self) -> DriverStatus {
         DriverStatus::of(&self.machine)
     }
@@ -213,6 +219,7 @@ impl Driver {
         transport: Transport,
         tasks: &TaskTracker,
     ) -> DriverTask {
+        transport.set_ship_links(peer_priority::ship_links(outputs.view.subscribe()));
         transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
         let mut pending = PendingRequests::new(self.measurements);
         let batch = Vec::from_iter(self.first_request.map(|request| pending.accept(request)));

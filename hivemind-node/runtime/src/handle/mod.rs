@@ -42,8 +42,8 @@ use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_supervisor::{Supervisor, TaskOwner};
-use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use hivemind_transport::{LinkBytes, Transport};
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};

@@ -22,6 +22,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::{Location, SiteName};
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
+use hivemind_sections::internal::RemoteServices;
 use hivemind_sections::{HostSection, Section, Service, ServiceSection};
 use hivemind_transport::{Transport, TransportSettings};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -61,7 +62,7 @@ use crate::state_machine::{Installation, StateMachine};
 /// | what others may run on it | [`commands`](Self::commands) |
 /// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`site`](Self::site), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region), [`state_machine`](Self::state_machine) |
-/// | without a link | [`max_queue_size`](Self::max_queue_size), [`copy_prefixes`](Self::copy_prefixes) |
+/// | without a link | [`max_queue_size`](Self::max_queue_size), [`copy_prefixes`](Self::copy_prefixes), [`remote_services`](Self::remote_services) |
 /// | tuning | [`settings`](Self::settings) |
 ///
 /// Then [`start`](Self::start) it.
@@ -94,6 +95,7 @@ pub struct NodeBuilder {
     max_queue_bytes: u64,
     keeps_silent_instances: bool,
     copy_prefixes: CopyPrefixes,
+    remote_services: RemoteServices,
 }
 
 /// The role of a node that takes part in a region. The cluster state says what it has to do there.
@@ -146,6 +148,7 @@ impl NodeBuilder {
             max_queue_bytes: DEFAULT_MAX_BYTES,
             keeps_silent_instances: true,
             copy_prefixes: CopyPrefixes::default(),
+            remote_services: RemoteServices::default(),
         }
     }
 
@@ -342,6 +345,13 @@ impl NodeBuilder {
         self
     }
 
+    /// On a ship: limits the node to the services of other sites with these names, so that changes of others do not cross the link. Give all
+    /// nodes of a ship the same names. It has no effect ashore. Default: `["*"]`, which stands for all.
+    pub fn remote_services(mut self, names: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        self.remote_services = RemoteServices::new(names);
+        self
+    }
+
     /// Settings of the cluster protocols. Default: for a LAN.
     pub fn settings(mut self, settings: Settings) -> Self {
         self.settings = settings;
@@ -398,6 +408,9 @@ impl NodeBuilder {
             self.settings.set_location(Some(&Location::new(site, self.is_behind_nat)));
         }
         let is_aboard = self.settings.location().is_some_and(|location| location.is_behind_nat);
+        if !is_aboard {
+            self.remote_services = RemoteServices::default();
+        }
         if is_aboard && self.voter {
             return Err(StartError::VoterBehindNat.into());
         }
@@ -491,6 +504,7 @@ impl NodeBuilder {
                 });
             }
         };
+        driver.set_remote_services(&self.remote_services);
         let has_stored_services = driver.own_section(&HostSection::kind()).is_some();
         driver.await_source(Source::OwnServices, if has_stored_services { SourceState::Stored } else { SourceState::Missing });
         if reads_services {

@@ -58,7 +58,11 @@ pub(super) fn write_own(text: &mut MetricsText, view: &View) {
 pub(super) fn write_bytes(text: &mut MetricsText, view: &View, links: impl Iterator<Item = (String, LinkBytes)>) {
     let is_aboard = view.cluster_state.is_aboard(view.node);
     let samples = links.flat_map(|(ship, bytes)| {
-        let counts = if is_aboard { [("to_ship", bytes.received), ("from_ship", bytes.sent)] } else { [("to_ship", bytes.sent), ("from_ship", bytes.received)] };
+        let counts = if is_aboard {
+            [("to_ship", bytes.received), ("from_ship", bytes.sent)]
+        } else {
+            [("to_ship", bytes.sent), ("from_ship", bytes.received)]
+        };
         counts.map(|(direction, count)| (labels(&[("site", &ship), ("direction", direction)]), count))
     });
     let help = "Bytes of the node's connections over the link of a ship, with IP and UDP headers. The sum over the nodes ashore is the traffic of that ship.";

@@ -14,6 +14,7 @@ mod host_services;
 pub mod names;
 mod placement;
 mod registry_host;
+pub(crate) mod remote_services;
 mod selector;
 pub(crate) mod silent_host;
 pub(crate) mod trial_plan;
