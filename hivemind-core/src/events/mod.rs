@@ -249,7 +249,9 @@ impl EventLog {
     pub(crate) fn on_frame(&mut self, header: &Header, message: &NodeMessage, ctx: &mut Context<'_>) {
         let own = self.position().index;
         let is_from_shore = self.pull.ship.is_beyond_link(header.from, &self.cluster_state, ctx);
-        if !is_from_shore || !self.pull.ship.defers(header.from, header.index, message, own, ctx.now.time) {
+        // All voters that this node knows may have been replaced, and none of them could say so.
+        let may_know_other_voters = ctx.timers.links.home_voter.is_none() && !self.cluster_state.is_voter(header.from);
+        if !is_from_shore || may_know_other_voters || !self.pull.ship.defers(header.from, header.index, message, own, ctx.now.time) {
             self.on_peer_position(header.from, header.index, header.chain, ctx);
         }
     }

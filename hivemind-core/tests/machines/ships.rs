@@ -1,7 +1,9 @@
 //! Ships: the hosts of one site behind NAT.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
+use hivemind_core::internal::set_used_parts;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::control_operation::ControlOperation;
 
@@ -156,6 +158,57 @@ fn a_subscriber_aboard_follows_hosts_that_have_resynced_without_it() {
 #[test]
 fn a_subscriber_aboard_that_has_resynced_alone_follows_the_other_hosts() {
     ship_works_after_a_partial_resync(&["bridge"]);
+}
+
+#[test]
+fn a_config_and_an_event_cross_once_also_after_the_first_host_has_failed() {
+    let mut net = cluster();
+    net.start_in_site("galley", NodeKind::Subscriber, &VOTERS, "aurora", true);
+    net.start_in_site("cabin", NodeKind::Subscriber, &VOTERS, "aurora", true);
+    net.run(seconds(10));
+    net.latency = Duration::from_millis(50);
+    let mut running = vec!["engine", "radar", "galley", "cabin", "bridge"];
+    for (request, text, newcomer) in [(2, "first text", "newcomer1"), (3, "second text", "newcomer2")] {
+        net.captured = Some(Vec::new());
+        net.publish("shore", request, text);
+        net.start(newcomer, NodeKind::Host, &["v1"]);
+        net.run(seconds(5));
+        for subscriber in ["galley", "cabin"] {
+            assert_eq!(net.config_text(subscriber, "shore").as_deref(), Some(text));
+            assert!(view(&net, subscriber).cluster_state.is_member(net.node(newcomer)));
+        }
+        let mut crossing = net.captured.take().unwrap();
+        crossing.retain(|frame| running.contains(&frame.to.as_str()) && !running.contains(&frame.from.as_str()));
+        for content in [text, newcomer] {
+            let copies = crossing.iter().filter(|frame| String::from_utf8_lossy(&frame.bytes).contains(content));
+            assert_eq!(copies.count(), 1, "{content}");
+        }
+        net.kill(running.pop().unwrap());
+        net.run(seconds(10));
+    }
+}
+
+#[test]
+fn a_limited_ship_defers_a_join_but_neither_new_rights_nor_the_end_of_its_home_voter() {
+    let mut net = cluster();
+    for host in ABOARD {
+        net.call(host, |machine| set_used_parts(machine, |_, _, _| None, Some(BTreeSet::new())));
+    }
+    net.run(seconds(2));
+    let position = |net: &Network, at: &str| view(net, at).cluster_state.position();
+    net.start("unused", NodeKind::Host, &["v1"]);
+    net.run(seconds(30));
+    assert_ne!(position(&net, "engine"), position(&net, "dns"));
+
+    let are_on = !view(&net, "v1").cluster_state.are_grants_on();
+    net.propose("v1", 1, ControlOperation::SwitchGrants { are_on });
+    net.run(seconds(2));
+    assert_eq!(position(&net, "engine"), position(&net, "dns"));
+
+    let former = home_of(&net, "engine");
+    net.propose("v1", 2, ControlOperation::RemoveVoter { node: net.node(former) });
+    net.run(seconds(35));
+    assert_ne!(home_of(&net, "engine"), former);
 }
 
 #[test]

@@ -95,3 +95,23 @@ fn each_site_gets_its_own_instances_and_no_private_address_of_another() {
     run(&rome, "service drain web").success();
     expect_template(&rome, "near: eu1,");
 }
+
+#[test]
+fn a_limited_ship_serves_its_own_services_and_the_listed_ones_of_other_sites() {
+    let dns = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let oslo = Host::new();
+    oslo.init_with(&["--set", "site=oslo", "--roles", "host,observer"]).success();
+    let _voter = start(&oslo, "10.1.0.1");
+    let options = format!("--set site=aurora --behind-nat --set remote_services=db --set dns_processor.listen={dns}");
+    let aurora = join(&oslo, "a1", "host,dns_processor", &options);
+    let _ship = start(&aurora, "192.168.1.1");
+
+    run(&oslo, "service create db --port 5432").success();
+    resolve_until(dns, "db.service.hive A", &["10.1.0.1"]);
+    resolve_until(dns, "web.service.hive A", &["192.168.1.1"]);
+    run(&oslo, "service delete db").success();
+    resolve_until(dns, "db.service.hive A", &[]);
+    for host in [&oslo, &aurora] {
+        assert!(send(host, "GET", "/metrics", "").contains("hivemind_ship_bytes_total{site=\"aurora\",direction=\"to_ship\"}"));
+    }
+}

@@ -73,6 +73,9 @@ fn the_reference_of_metrics_is_up_to_date() {
     web.hivemind(&["service", "create", "web", "--port", "80"]).success();
     host.poll(&["services"], |list: &Value| list["services"][0]["name"] == "web");
     web_daemon.kill();
+    let ship = Host::new();
+    ship.join(&[&host.create_token(&[]), "--site", "aurora", "--behind-nat"], "bridge").success();
+    let _ship_daemon = ship.start_daemon();
 
     // These appear later, or are left out while the node is busy.
     let late_samples = [
@@ -83,6 +86,7 @@ fn the_reference_of_metrics_is_up_to_date() {
         "\nhivemind_host_problems{",
         "\nhivemind_service_lost{",
         "\nhivemind_group_voters{",
+        "\nhivemind_ship_bytes_total{",
     ];
     let read = || send(&host, "GET", "/metrics", "");
     let metrics = until(read, || Some(read()).filter(|text| late_samples.iter().all(|sample| text.contains(sample))));

@@ -256,6 +256,7 @@ mod tests {
         let result = RunResult {
             run_targets: Default::default(),
             run_messages: 0,
+            daily_ship_bytes: Vec::new(),
             options: TestCli::parse_from(["sim", "--seed", "5"]).args.run_options(5),
             trace: String::new(),
             members: 0,

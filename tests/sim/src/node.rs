@@ -18,6 +18,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::feature;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::site::{Location, SiteName};
+use hivemind_sections::internal::{RemoteServices, used_part};
 
 use crate::byzantine_member::ByzantineMember;
 use crate::checkers::opened_on;
@@ -70,6 +71,8 @@ pub struct SimNode {
     pub is_behind_nat: bool,
     /// The data centre or ship of the host.
     pub site: Option<SiteName>,
+    /// The services of other sites that it uses, if it is on a ship.
+    pub remote_services: RemoteServices,
     /// Addresses of the nodes through which it joins. `None`: all voters.
     pub seeds: Option<Vec<SocketAddr>>,
     /// The disk, which outlives the process.
@@ -112,6 +115,8 @@ pub struct SimNode {
     pub crashed_at: Option<Time>,
     /// Bytes that it sent, on the wire.
     pub sent_bytes: u64,
+    /// Bytes on the wire between it and other sites, in both directions.
+    pub bytes_beyond_site: u64,
     /// Number of frames that it sent.
     pub sent_messages: u64,
     /// Number of inputs that its machines got.
@@ -201,6 +206,7 @@ impl SimNode {
             address: peer_address(slot),
             is_behind_nat: false,
             site: None,
+            remote_services: RemoteServices::default(),
             seeds: None,
             disk: SimDisk::default(),
             disk_busy_until: Time::ZERO,
@@ -222,6 +228,7 @@ impl SimNode {
             stable_since: Time::ZERO,
             crashed_at: None,
             sent_bytes: 0,
+            bytes_beyond_site: 0,
             sent_messages: 0,
             steps: 0,
             recent_trace: RecentTrace::default(),
@@ -289,6 +296,7 @@ impl SimNode {
             seed: shared.seed ^ (u64::from(self.slot.0) << 32) ^ u64::from(self.boot_count),
         };
         let mut machine = Machine::new(startup, self.clock.read(now))?;
+        hivemind_core::internal::set_used_parts(&mut machine, used_part, self.remote_services.labels().cloned());
         if shared.uses_files() {
             machine.use_record_files(Arc::new(self.disk.files.clone()));
         }

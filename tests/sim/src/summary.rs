@@ -60,6 +60,9 @@ pub fn text(result: &RunResult, cost: RunCost) -> String {
     if result.run_messages > 0 {
         row(&mut out, "runs", &format!("the leader sent at most {} messages until all targets had taken one", result.run_messages));
     }
+    for bytes in &result.daily_ship_bytes {
+        row(&mut out, "ship", &format!("its link carries {bytes} bytes a day"));
+    }
     latencies(&mut out, &result.samples);
     traffic(&mut out, &result.traffic, result.load_time, options.nodes);
     if let Some(bytes) = leader_rate(result) {
@@ -277,6 +280,7 @@ mod tests {
             checked_region_replies: 0,
             run_targets: Default::default(),
             run_messages: 0,
+            daily_ship_bytes: Vec::new(),
             violation: None,
         }
     }

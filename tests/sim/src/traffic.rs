@@ -31,7 +31,7 @@ const RAFT_NAMES: &[&str] = &[
 ];
 
 /// Names of the variants in `message`, in their order.
-const NAMES: [(&str, &[&str]); 11] = [
+const NAMES: [(&str, &[&str]); 14] = [
     (
         "admission",
         &[
@@ -76,6 +76,9 @@ const NAMES: [(&str, &[&str]); 11] = [
     ),
     ("clock", &["date-wanted", "date"]),
     ("handover", &["piece-wanted", "piece"]),
+    ("backup", &[]),
+    ("interest", &[]),
+    ("ship", &["uses", "follow", "differences", "following"]),
 ];
 
 /// Variant number of config messages.

@@ -61,3 +61,10 @@ fn sites_and_ships_work_by_themselves_and_no_host_is_removed() {
     assert!(voyage.incidents.of(Incident::EpochAdvance) > 0);
     assert_eq!([sites, voyage].map(|result| result.incidents.of(Incident::Leave)), [0, 0]);
 }
+
+#[test]
+fn a_ship_stays_within_its_budget_beside_a_busy_fleet() {
+    let scenario = Scenario::BusyFleet;
+    let options = SimRunOptions { nodes: scenario.nodes(1), seed: 1, duration: None, scenario, faults: FaultLevel::None };
+    assert_eq!(run(options, &mut |_| {}).violation, None, "{}", options.replay_command());
+}

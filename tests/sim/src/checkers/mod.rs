@@ -128,7 +128,7 @@ pub enum Invariant {
     L4,
     /// If each record is intact on some running voter, and the logs of a majority are intact, all copies become whole without an operator.
     L5,
-    /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of its size.
+    /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of its size. A ship stays within its budget.
     L6,
     /// A sick voter is never worse than a dead one: if switching a minority off would let keys and locks go on, they go on.
     L7,

@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 
-use super::{SimRunOptions, chaos, overload};
+use super::{SimRunOptions, busy_fleet, chaos, overload};
 use crate::latency_samples::LatencyMetric;
 
 /// The value of `--scenario`.
@@ -82,6 +82,8 @@ pub enum Scenario {
     Sites,
     /// A ship is away, for an hour by default. Its hosts crash, restart and publish, and the cluster drops the events that it lacks.
     Voyage,
+    /// Services and hosts that a ship does not use change all the time. Measures the bytes on its link, without and with `remote_services`.
+    BusyFleet,
 }
 
 impl Scenario {
@@ -124,6 +126,7 @@ impl Scenario {
             Scenario::Nat => "nat",
             Scenario::Sites => "sites",
             Scenario::Voyage => "voyage",
+            Scenario::BusyFleet => "busy-fleet",
         }
     }
 
@@ -146,6 +149,7 @@ impl Scenario {
             Scenario::DamagedFiles | Scenario::SlowLinks | Scenario::Ephemeral | Scenario::Voyage => SimRunOptions::MIN_NODES,
             Scenario::SickDisks | Scenario::DifferingCopies | Scenario::StateMachine => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
+            Scenario::BusyFleet => busy_fleet::NODES,
             Scenario::Pauses => 10,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,

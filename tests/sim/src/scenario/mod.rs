@@ -1,6 +1,7 @@
 //! The scenarios that `hivemind-sim` can run. Each forms a cluster, applies its kind of load or faults, and requires a
 //! healthy cluster at the end.
 
+mod busy_fleet;
 mod chaos;
 mod crash;
 mod damaged_copy;
@@ -160,6 +161,8 @@ pub struct RunResult {
     pub run_targets: BTreeMap<&'static str, u64>,
     /// The most messages of any kind that the leader sent until all targets had taken a run.
     pub run_messages: u64,
+    /// The bytes a day on the link of a ship, in each half of the scenario `busy-fleet`.
+    pub daily_ship_bytes: Vec<u64>,
     /// The violation, if any, with the most recent actions of the nodes involved.
     pub violation: Option<(Violation, Vec<String>)>,
 }
@@ -210,6 +213,7 @@ pub struct ScenarioRun<'a> {
     traffic: Traffic,
     resync_costs: Vec<ResyncCost>,
     run_messages: u64,
+    daily_ship_bytes: Vec<u64>,
     next_host: u32,
 }
 
@@ -251,7 +255,7 @@ fn run_seed(
         Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
         Scenario::SickDisks | Scenario::DifferingCopies => sick_disks::setup(options.seed, profile),
         Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
-        Scenario::Sites | Scenario::Voyage => {
+        Scenario::Sites | Scenario::Voyage | Scenario::BusyFleet => {
             ChaosSetup { settings: sites::settings(options.scenario), profile, voters: SimRunOptions::VOTERS }
         }
         Scenario::StateMachine => state_machine::setup(options.seed, profile),
@@ -279,6 +283,7 @@ fn run_seed(
         traffic: Traffic::default(),
         resync_costs: Vec::new(),
         run_messages: 0,
+        daily_ship_bytes: Vec::new(),
         next_host: 1,
     };
     if matches!(options.scenario, Scenario::DamagedFiles | Scenario::SickDisks | Scenario::DifferingCopies) {
@@ -337,6 +342,7 @@ impl ScenarioRun<'_> {
             Scenario::Nat => self.run_nat(),
             Scenario::Sites => self.run_sites(),
             Scenario::Voyage => self.run_voyage(),
+            Scenario::BusyFleet => self.run_busy_fleet(),
         };
         self.world.set_measuring(false);
         self.load_time = self.world.now().since(begin);
@@ -393,6 +399,7 @@ impl ScenarioRun<'_> {
     fn form_cluster(&mut self) -> Result<(), Violation> {
         match self.options.scenario {
             Scenario::Sites | Scenario::Voyage => self.add_sites(),
+            Scenario::BusyFleet => self.add_fleet(),
             Scenario::StateMachine => self.add_nodes_with_programs(),
             _ => self.add_nodes(),
         }
@@ -594,6 +601,7 @@ impl ScenarioRun<'_> {
         RunResult {
             run_targets,
             run_messages: self.run_messages,
+            daily_ship_bytes: self.daily_ship_bytes,
             options: self.options,
             trace: world.trace().to_string(),
             members: world.member_count(),

@@ -16,8 +16,8 @@ use crate::roles;
 use crate::world::World;
 
 /// Two of these are 80 ms apart.
-const DATA_CENTRE_LINK: SlowLink = SlowLink { kbit_per_second: 1_000_000, delay: Duration::from_millis(20), loss_ppm: 0 };
-const SHIP_LINK: SlowLink = SlowLink { kbit_per_second: 512, delay: Duration::from_millis(280), loss_ppm: 20_000 };
+pub(super) const DATA_CENTRE_LINK: SlowLink = SlowLink { kbit_per_second: 1_000_000, delay: Duration::from_millis(20), loss_ppm: 0 };
+pub(super) const SHIP_LINK: SlowLink = SlowLink { kbit_per_second: 512, delay: Duration::from_millis(280), loss_ppm: 20_000 };
 /// One ship in this many has a DNS server, which holds the whole cluster in memory.
 const SHIPS_PER_SERVER: u32 = 50;
 const DEFAULT_ROUNDS: u32 = 3;

@@ -274,6 +274,11 @@ impl World {
         self.trace.add_bytes(&bytes);
         let Some(target) = self.find_recipient(slot, to) else { return Ok(()) };
         self.record(slot, TraceEntry::Sent(kind, target));
+        if self.nodes[slot.index()].site != self.nodes[target.index()].site {
+            for end in [slot, target] {
+                self.nodes[end.index()].bytes_beyond_site += wire_bytes(channel, bytes.len());
+            }
+        }
         let recipient = Recipient { slot: target, by_key: to.key.is_some() };
         if self.nodes[slot.index()].byzantine.is_none() {
             self.transmit(slot, recipient, channel, bytes);

@@ -1,6 +1,7 @@
 //! Puts nodes in sites and behind NAT, and cuts the links of sites.
 
 use hivemind_core::wire::site::SiteName;
+use hivemind_sections::internal::RemoteServices;
 
 use super::World;
 use crate::bandwidth::SlowLink;
@@ -24,6 +25,11 @@ impl World {
         self.nodes[slot.index()].site = Some(site.clone());
         let number = self.network.link_faults.sites.add(slot, site);
         self.network.bandwidth.limit_beyond(slot, number, link);
+    }
+
+    /// Limits a node aboard to some services of other sites, from its next start on.
+    pub fn set_remote_services(&mut self, slot: Slot, services: RemoteServices) {
+        self.nodes[slot.index()].remote_services = services;
     }
 
     /// Cuts or repairs the link of the site in which a node is.

@@ -301,6 +301,11 @@ fn a_site_that_hides_its_own_hosts_when_its_link_returns_is_found() {
 }
 
 #[test]
+fn a_ship_that_pays_for_unused_changes_is_found() {
+    assert_found_in(Scenario::BusyFleet, InjectedBug::UnusedChangesSent, &[Invariant::L6]);
+}
+
+#[test]
 fn a_leader_with_a_hung_disk_is_found() {
     assert_found_in(Scenario::GrayFailure, InjectedBug::StuckDiskLeads, &[Invariant::L3]);
 }
