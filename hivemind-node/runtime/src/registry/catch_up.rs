@@ -32,6 +32,13 @@ pub(super) async fn until_caught_up(node: &NodeHandle, table: &StreamName, mut c
     }
 }
 
+/// Ends when the view has all hosts that have joined before the first poll.
+pub(super) async fn until_members_are_current(node: &NodeHandle) {
+    while node.wait_for_view(|view| !view.condition.degraded).await.is_some() && node.read().await.is_err() {
+        sleep(RETRY_DELAY).await;
+    }
+}
+
 /// Waits until the copy lacks no record that the leader had at the first comparison.
 async fn compare_with_leader(node: &NodeHandle, table: &StreamName, copies: &mut watch::Receiver<KeptTable>) -> Result<(), ClientError> {
     let region = node.region(RegionName::GLOBAL).without_copies();

@@ -27,7 +27,7 @@ use hivemind_sections::internal::{ON_EPHEMERAL_HOST, RemoteServices};
 use tokio::sync::watch;
 
 use super::announced::Announced;
-use super::catch_up::until_caught_up;
+use super::catch_up::{until_caught_up, until_members_are_current};
 use super::instances::{EntryInstances, Target};
 use crate::handle::NodeHandle;
 use crate::handle::table_copies::KeptTable;
@@ -63,6 +63,8 @@ impl ServiceDiscovery {
         let mut state_of_copy = SourceState::Stored;
         let mut reported = SourceState::Missing;
         let mut has_news = false;
+        let mut members = pin!(until_members_are_current(node));
+        let mut awaits_members = false;
         while let Some(view) = node.wait_for_view(|_| true).await {
             let (copy, state) = match copies.borrow_and_update().clone() {
                 KeptTable::Awaited => (TableCopy::new(table.clone()), SourceState::Missing),
@@ -83,7 +85,12 @@ impl ServiceDiscovery {
             if std::mem::take(&mut registered.has_new_problems) {
                 node.replace_problems(ProblemKind::Role, "registered services", registered.problems());
             }
+            if !awaits_members && std::mem::take(&mut registered.may_lack_hosts) {
+                members.set(until_members_are_current(node));
+                awaits_members = true;
+            }
             tokio::select! {
+                () = &mut members, if awaits_members => awaits_members = false,
                 changed = copies.changed() => match changed {
                     Ok(()) => has_news = true,
                     Err(_) => return,
@@ -174,6 +181,8 @@ struct RegisteredServices {
     /// The entries for which a host has no room.
     without_room: BTreeMap<NodeId, Vec<Subject>>,
     has_new_problems: bool,
+    /// Whether an entry may belong to a host of which the node has not heard. A ship that uses only some services hears late of new hosts.
+    may_lack_hosts: bool,
     /// The state of the cluster for which the hosts were found. `None` before the first update.
     cluster_state: Option<ClusterState>,
     by_address: HashMap<ScopedAddress, NodeId>,
@@ -223,6 +232,8 @@ impl RegisteredServices {
                 entry.instances.retain(|(_, service)| self.remote_services.includes(&service.name));
             }
             let placed = PlacedEntry { hosts: self.hosts_of(&entry, view), entry };
+            let has_unknown_host = placed.hosts.iter().any(|host| host.is_none_or(|host| host.is_outside()));
+            self.may_lack_hosts |= has_unknown_host && self.remote_services.labels().is_some();
             for host in placed.hosts.iter().flatten() {
                 self.entries_of.entry(*host).or_default().insert(key.clone());
                 affected.insert(*host);

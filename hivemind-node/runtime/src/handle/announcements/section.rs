@@ -7,11 +7,11 @@ use bytes::Bytes;
 use hivemind_api::registry::entry::IGNORE_DNS_PROBLEMS;
 use hivemind_api::registry::{Endpoint, Entry};
 use hivemind_core::ids::{NodeName, SectionKind};
-use hivemind_types::internal::ANNOUNCED_SECTION;
 use hivemind_core::regions::{Record, Revision, Subject};
 use hivemind_core::view::View;
 use hivemind_sections::dns_names::parse_label;
 use hivemind_sections::{HostSection, Section as _};
+use hivemind_types::internal::ANNOUNCED_SECTION;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use hivemind_types::internal::ShipInterest;
+use hivemind_types::internal::{ANNOUNCED_SECTION, ShipInterest};
 use hivemind_types::wire::host_config::{self, HostConfig};
 use hivemind_types::wire::member_info::MemberInfo;
 
@@ -66,6 +66,8 @@ pub fn used_part(interest: &ShipInterest, host: &MemberInfo, config: &HostConfig
     for section in &config.sections {
         match (section.kind.as_str(), &services) {
             (HostSection::KIND, _) => sections.push(section.clone()),
+            // It counts only in the site of its host.
+            (ANNOUNCED_SECTION, _) => {}
             (HostServices::KIND, Some(used)) => sections.extend(unless_empty(used)),
             (DnsSection::KIND, _) => match DnsSection::decode(&section.body) {
                 Ok(dns) => sections.extend(unless_empty(&remote.used_records(dns))),
