@@ -1,14 +1,34 @@
 //! The requests with which a node writes the instances of its own host.
 
 use hivemind_api::model::ApiErrorKind;
-use hivemind_api::registry::Entry;
+use hivemind_api::registry::{Endpoint, Entry};
 use hivemind_records::internal::requests;
 use hivemind_records::{Record, Subject};
+use hivemind_sections::catalog::is_site_local;
+use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::view::View;
+use hivemind_types::wire::feature::V0_1_3;
 
 use crate::lock_table::registry;
 use crate::sending::Requests as _;
 use crate::{ClientError, NewRecord, RegionClient, Revision};
+
+/// Marks an entry that is registered on a ship, if all its endpoints have private addresses.
+pub fn mark_if_private(entry: &mut Entry, view: &View) {
+    let Some(own) = view.member(view.node).filter(|own| own.is_aboard()) else { return };
+    let Some(host) = view.configs.get(&view.node).and_then(|signed| HostSection::of(&signed.config)) else { return };
+    // Older nodes would show the field to their clients.
+    if !view.cluster_state.has_feature(V0_1_3) || host.addresses.is_empty() || !host.addresses.iter().copied().all(is_site_local) {
+        return;
+    }
+    let is_private =
+        |endpoint: Endpoint| endpoint.is_local() || endpoint.host == own.name.as_str() || endpoint.host.parse().is_ok_and(is_site_local);
+    if entry.endpoints().values().all(|text| Endpoint::parse(text).is_none_or(is_private))
+        && let Some(ship) = own.site()
+    {
+        entry.set_private_to(ship);
+    }
+}
 
 /// Refuses to replace an instance that belongs to another machine.
 pub fn check_instance_owner(former: Option<&Record>, view: &View) -> Result<(), ClientError> {

@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::lock_table::{entry_name, registry};
-use crate::own_instances::put_own_instance;
+use crate::own_instances::{mark_if_private, put_own_instance};
 use crate::renewals::DEFAULT_TTL;
 use crate::sending::Requests as _;
 use crate::{ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, milliseconds, routes};
@@ -218,8 +218,9 @@ impl OwnEntry {
     async fn put_through_node(&self) -> Result<Revision, ClientError> {
         let view = self.client.node()?.view().ok_or(ClientError::Unavailable)?;
         let own = &view.member(view.node).ok_or(ClientError::Unavailable)?.name;
-        let entry = Entry::parse(self.json.as_bytes()).map_err(ClientError::invalid)?;
+        let mut entry = Entry::parse(self.json.as_bytes()).map_err(ClientError::invalid)?;
         entry.check(&self.path, Some(own)).map_err(|error| ClientError::rejected(ApiErrorKind::BadBody, error.to_string()))?;
+        mark_if_private(&mut entry, &view);
         let record = NewRecord::new(self.path.subject(), entry.into_body(Some(own)));
         let lifetime_ms = milliseconds(DEFAULT_TTL);
         let record = NewRecord { lifetime_ms: Some(lifetime_ms), ..record };

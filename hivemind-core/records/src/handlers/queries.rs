@@ -77,7 +77,9 @@ impl<'a> Records<'a> {
             return Ok(is_selected);
         }
         let before = record.revision.previous();
-        let Some(former) = stream.history.version_at(&record.subject, before)? else { return Ok(!stream.history.reaches(before)) };
+        let Some(former) = stream.history.version_at(&record.subject, before)? else {
+            return Ok(record.is_deletion || !stream.history.reaches(before));
+        };
         // If the former record cannot be read, one record too many does no harm.
         let Ok(Some(former)) = stream.records.get(former.revision) else { return Ok(true) };
         let former = stream.load_for_reader(former)?;

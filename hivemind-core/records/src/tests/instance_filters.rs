@@ -49,3 +49,14 @@ fn a_reader_of_the_instances_of_a_host_sees_them_end_and_move_away() {
     }
     assert_eq!(test.read(REGISTRY, "srv/*/*//@ship1", from).0, ["srv/radar/moves=ship2:81", "srv/radar/ends deleted"]);
 }
+
+#[test]
+fn a_ship_hears_nothing_of_the_private_instances_of_another_one() {
+    let mut test = registry();
+    let from = ReadStart::After(test.put(REGISTRY, "srv/pump/a", r#"{"@private_to":"aurora"}"#));
+    test.put(REGISTRY, "srv/pump/b", r#"{"@private_to":"aurora2"}"#);
+    for key in ["srv/pump/a", "srv/pump/b", "srv/db/a"] {
+        test.write(REGISTRY, vec![NewRecord::deletion(subject(key))]);
+    }
+    assert_eq!(test.read(REGISTRY, "srv/*/*//*,!aurora", from).0, ["srv/pump/a deleted", "srv/db/a deleted"]);
+}

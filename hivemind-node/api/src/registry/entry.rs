@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use hivemind_records::Record;
+use hivemind_records::internal::InstanceFilter;
 use hivemind_types::ids::NodeName;
 use serde_json::Value;
 use thiserror::Error;
@@ -245,6 +246,11 @@ impl Entry {
         self.fields.get_str(EPHEMERAL_KEY)
     }
 
+    /// Notes that only clients on this ship can reach the endpoints, so that other ships do not copy the entry.
+    pub fn set_private_to(&mut self, ship: &str) {
+        self.fields.insert(InstanceFilter::PRIVATE_TO, ship);
+    }
+
     /// Whether it is intended if endpoints of the host cannot be in DNS.
     pub fn ignores_dns_problems(&self) -> bool {
         self.fields.get(IGNORE_DNS_PROBLEMS) == Some(Value::Bool(true))
@@ -275,6 +281,7 @@ impl Entry {
     pub fn into_answer(mut self, updated_at: Option<String>, is_master: bool) -> JsonObject {
         self.fields.remove(MEMBER);
         self.fields.remove(EPHEMERAL_KEY);
+        self.fields.remove(InstanceFilter::PRIVATE_TO);
         if self.is_bound() {
             self.fields.remove(BOOT);
         }

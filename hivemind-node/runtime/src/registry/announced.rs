@@ -3,6 +3,7 @@
 //! A reader cannot check the grants of their callers, and need not: a notice only adds instances to its own host, as a host file can.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_api::registry::Entry;
@@ -10,6 +11,8 @@ use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::regions::{Record, Revision, Subject, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
+use hivemind_core::wire::host_config::SignedConfig;
+use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
 use super::instances::{EntryInstances, Target};
@@ -20,8 +23,9 @@ const SEPARATOR: char = '@';
 
 #[derive(Default)]
 pub(super) struct Announced {
-    /// The view, and the revision of the copy, at the last update.
-    view: Option<View>,
+    /// The site, the configs, and the revision of the copy at the last update.
+    site: Option<String>,
+    configs: OrdMap<NodeId, Arc<SignedConfig>>,
     through: Revision,
     sections: BTreeMap<NodeId, HostNotices>,
 }
@@ -49,7 +53,7 @@ impl Announced {
         }
         let kind = section::kind();
         for node in self.changed_hosts(view) {
-            let host = view.member(node).filter(|host| host.site().is_some() && host.site() == view.site());
+            let host = view.cluster_state.member(node).filter(|host| host.site().is_some() && host.site() == view.site());
             let section = host.and(view.configs.get(&node)).and_then(|signed| signed.config.section(&kind));
             if section.map(|section| &section.body) == self.sections.get(&node).map(|known| &known.encoded) {
                 continue;
@@ -68,21 +72,20 @@ impl Announced {
             let is_passed = |notice: &Notice| notice.is_newer_than(before) != notice.is_newer_than(through);
             changed.extend(self.sections.values().flat_map(|known| known.keys(is_passed)));
         }
-        self.view = Some(view.clone());
+        self.site = view.site().map(str::to_owned);
+        self.configs = view.configs.clone();
         changed
     }
 
     fn changed_hosts(&self, view: &View) -> Vec<NodeId> {
         let known = self.sections.keys().copied();
-        match self.view.as_ref().filter(|last| last.site() == view.site()) {
-            Some(last) => {
-                let new = last.configs.diff(&view.configs).map(|item| match item {
-                    DiffItem::Add(node, _) | DiffItem::Remove(node, _) | DiffItem::Update { new: (node, _), .. } => *node,
-                });
-                known.chain(new).collect()
-            }
-            None => known.chain(view.configs.keys().copied()).collect(),
+        if self.site.as_deref() != view.site() {
+            return known.chain(view.configs.keys().copied()).collect();
         }
+        let changed = self.configs.diff(&view.configs).map(|item| match item {
+            DiffItem::Add(node, _) | DiffItem::Remove(node, _) | DiffItem::Update { new: (node, _), .. } => *node,
+        });
+        known.chain(changed).collect()
     }
 
     /// The instances of an announcement, or those of a record that no announcement hides.

@@ -75,7 +75,11 @@ impl RegistryParts {
     /// The parts that this node may read, after the [`InstanceFilter`].
     pub(super) fn filters(&self, remote: &RemoteServices, view: &View) -> Vec<String> {
         let parts: Vec<String> = self.0.iter().filter(|part| may_read(part, view)).cloned().collect();
-        let with_list = |list: &str| [&[format!("{}{list}", InstanceFilter::START)][..], &parts[..]].concat();
+        let ship = match view.site() {
+            Some(site) if view.cluster_state.is_aboard(view.node) => format!("!{site},"),
+            _ => String::new(),
+        };
+        let with_list = |list: &str| [&[format!("{}{ship}{list}", InstanceFilter::START)][..], &parts[..]].concat();
         if !parts.iter().any(|part| part == LEASE_MARKS) {
             return with_list("");
         }

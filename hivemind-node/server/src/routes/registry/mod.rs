@@ -15,7 +15,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Written};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
-use hivemind_client::internal::{Query, requests};
+use hivemind_client::internal::{Query, mark_if_private, requests};
 use hivemind_client::{ClientError, KeyPages, NodeSide as _, RecordSelection};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{NewRecord, ReadStart, Record, Revision, StreamConfig, StreamName, Subject, SubjectFilter};
@@ -260,11 +260,13 @@ impl<'a> RegistryAccess<'a> {
         Ok(written(self.request, path, is_new, respond(&object, revision)))
     }
 
-    /// Notes in an entry of this machine what ends it.
+    /// Notes in an entry of this machine what ends it, and whether other ships can reach it.
     fn tie_to_machine(&self, entry: &mut Entry) {
         let node = &self.request.app.handle;
+        let Some(view) = node.view() else { return };
+        mark_if_private(entry, &view);
         // Older nodes would show the field to their clients.
-        if node.view().is_some_and(|view| view.cluster_state.has_feature(TIMING))
+        if view.cluster_state.has_feature(TIMING)
             && let Some(boot) = node.boot()
         {
             entry.set_boot(boot);
