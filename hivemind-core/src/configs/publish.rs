@@ -215,7 +215,7 @@ impl Configs {
             let voters = cluster.state.voters().filter(|voter| *voter != ctx.node);
             listed.nodes.extend(voters.filter(|voter| cluster.state.member(*voter).is_some_and(|voter| voter.subscribes_to(own))));
         }
-        listed.nodes.retain(|node| !cluster.state.is_cut_off(*node));
+        listed.nodes.retain(|node| !cluster.state.is_cut_off(*node) && !cluster.state.is_dormant(*node));
         if own.is_aboard() {
             listed.wanted = 1;
         }

@@ -134,7 +134,7 @@ impl Liveness<'_> {
         let is_reported = self.failure_reports.reports.get(&node).is_some_and(|reports| reports.values().any(|report| report.failed));
         let is_silent = is_reported && !self.sends_messages(node);
         let state = &self.view.state.cluster_state;
-        !is_silent && !state.is_restarting(node, self.view.time) && !state.is_cut_off(node)
+        !is_silent && !state.is_restarting(node, self.view.time) && !state.is_cut_off(node) && !state.is_dormant(node)
     }
 
     /// Whether the leader recently received messages from a node.
@@ -205,7 +205,7 @@ impl FailureReports {
         let is_back =
             |suspect: &NodeId| self.restart_finished.get(suspect).is_some_and(|at| now.since(*at) <= settings.failure_report_window);
         let latest: BTreeMap<NodeId, bool> =
-            all.filter(|(suspect, _)| *suspect != reporter && members.contains_key(suspect) && !is_back(suspect)).collect();
+            all.filter(|(suspect, _)| *suspect != reporter && is_undecided(*suspect, state) && !is_back(suspect)).collect();
         for (&suspect, &failed) in &latest {
             let reports = self.reports.entry(suspect).or_default();
             let since = reports.get(&reporter).filter(|previous| previous.failed == failed).map_or(now, |previous| previous.since);
@@ -250,7 +250,7 @@ impl FailureReports {
         for reporters in self.reports.values_mut() {
             reporters.retain(|reporter, report| members.contains_key(reporter) && now.since(report.last) <= settings.failure_report_window);
         }
-        self.reports.retain(|suspect, reporters| members.contains_key(suspect) && !reporters.is_empty());
+        self.reports.retain(|suspect, reporters| is_undecided(*suspect, state) && !reporters.is_empty());
         self.latest.retain(|reporter, latest| members.contains_key(reporter) && !latest.is_empty());
         self.last_frames.retain(|_, at| now.since(*at) <= settings.failure_report_window);
         self.proposed.retain(|suspect, _| members.contains_key(suspect));
@@ -307,7 +307,7 @@ impl FailureReports {
         }
         // Hosts of other sites seldom send to the leader.
         let site = cluster_state.site_of(view.leader);
-        let local = || cluster_state.members().values().filter(|member| member.site() == site);
+        let local = || cluster_state.members().values().filter(|member| member.site() == site && !cluster_state.is_dormant(member.node));
         let hosts = local().filter(|member| !cluster_state.raft_members().contains_key(&member.node)).count();
         hosts * 2 > local().count()
     }
@@ -394,6 +394,11 @@ impl FailureReports {
         let (leaves, restart_finished) = (std::mem::take(&mut self.leaves), std::mem::take(&mut self.restart_finished));
         *self = FailureReports { leaves, restart_finished, outages: self.outages, ..FailureReports::default() };
     }
+}
+
+/// Whether reports about a node can still change its membership.
+fn is_undecided(node: NodeId, state: &ReplicatedState) -> bool {
+    state.cluster_state.is_member(node) && !state.cluster_state.is_dormant(node)
 }
 
 /// Whether a voter is among the reporters, or at least two neighbors. A single member may be malicious.

@@ -474,7 +474,9 @@ impl ControlPlane {
         let time = self.group.log_time_at(now).0;
         let state = self.group.state().filter(|state| state.admission.policy() == AdmissionPolicy::Enrolled);
         let entries = state.into_iter().flat_map(|state| state.admission.enrolled_keys.entries());
-        let mut present = members.member_keys().peekable();
+        let dormant: BTreeSet<PublicKey> =
+            members.failed().filter(|node| members.is_dormant(*node)).filter_map(|node| Some(members.member(node)?.key)).collect();
+        let mut present = members.member_keys().filter(move |key| !dormant.contains(*key)).peekable();
         let is_absent = move |(key, info): &(&PublicKey, &EnrollmentInfo)| {
             while present.next_if(|member| member < key).is_some() {}
             present.peek() != Some(key) && time.saturating_sub(info.last_seen.0) >= ABSENT_AFTER_MS

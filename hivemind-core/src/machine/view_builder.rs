@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_types::internal::PortTrials;
+use hivemind_types::internal::{PortTrials, set_revived};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
@@ -30,6 +30,7 @@ pub(super) struct ViewBuilder {
     pub(super) has_site_order: bool,
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,
+    revived: OrdSet<NodeId>,
     port_trials: Option<Arc<PortTrials>>,
     returning_hosts: ReturningHosts,
     /// On a limited ship: the used part of each config from another site.
@@ -104,6 +105,16 @@ impl ViewBuilder {
         used
     }
 
+    pub(super) fn set_revived(&mut self, members: OrdSet<NodeId>) {
+        if self.revived != members {
+            let former = std::mem::replace(&mut self.revived, members.clone());
+            for node in former.symmetric_difference(members) {
+                self.changed.members.insert(node);
+                self.changed.configs.insert(node);
+            }
+        }
+    }
+
     /// Replaces the current view. Returns the new one, and what has changed.
     pub(super) fn build(
         &mut self,
@@ -122,6 +133,7 @@ impl ViewBuilder {
             unreachable: cluster.unreachable.clone(),
             condition,
         };
+        set_revived(&mut view, self.revived.clone());
         let mut last_configs = configs.of_absent_hosts().clone();
         self.used_parts.retain(|host, _| !changed.everything && !changed.configs.contains(host) && !changed.members.contains(host));
         if configs.is_limited(node, cluster.state) {
@@ -130,7 +142,7 @@ impl ViewBuilder {
         }
         // Clients must not get the addresses of a failed voter, although it stays a member.
         let hides_own_site = settings.has_bug(InjectedBug::CutOffSiteHidesItself);
-        for failed in cluster.state.failed().filter(|member| hides_own_site || cluster.state.has_failed_for(*member, node)) {
+        for failed in cluster.state.failed().filter(|member| hides_own_site || view.cluster_state.has_failed_for(*member, node)) {
             last_configs.extend(view.configs.remove_with_key(&failed));
         }
         view.set_last_configs(last_configs);

@@ -348,6 +348,9 @@ impl Membership {
             self.neighborhood_monitor.handle_timer(round, |node| self.unreachable.contains(&node), &self.voters, 0, cluster_state, ctx);
             return;
         }
+        for &node in remote.iter().filter(|node| cluster_state.is_dormant(**node)) {
+            self.end_probe(node, ctx);
+        }
         let room = MAX_REMOTE_PROBES.saturating_sub(remote.len());
         let probes =
             self.neighborhood_monitor.handle_timer(round, |node| self.unreachable.contains(&node), &self.voters, room, cluster_state, ctx);
@@ -549,7 +552,8 @@ impl Membership {
     fn send_failure_report(&mut self, round: u64, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
         // If a member behind NAT gets no answer, its own connection is the most probable cause.
         let is_reporter = !self.behind_nat.contains(&ctx.node) && !cluster_state.is_aboard(ctx.node);
-        let Some(report) = self.failure_reporter.handle_timer(round, self.probes.iter().filter(|_| is_reporter), cluster_state, ctx) else {
+        let probes = self.probes.iter().filter(|(node, _)| is_reporter && !cluster_state.is_dormant(**node));
+        let Some(report) = self.failure_reporter.handle_timer(round, probes, cluster_state, ctx) else {
             return;
         };
         for &voter in &self.voters {

@@ -5,6 +5,7 @@
 //! | `uplink` | hosts of ships | keeps one connection ashore |
 //! | `contacts` | voters | finds the members that are cut off |
 //! | `announcements` | voters | tells ships of the events that they need |
+//! | `revivals` | hosts with a site | finds the failed members that return while the site is cut off |
 //! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
 //!
 //! Silence between sites does not show which side has failed. So this subsystem only marks or hides members, and ends no membership.
@@ -13,6 +14,7 @@
 mod announcements;
 mod contacts;
 mod poll;
+mod revivals;
 mod uplink;
 mod watch;
 
@@ -21,6 +23,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use self::contacts::Contacts;
+use self::revivals::Revivals;
 use self::uplink::Uplink;
 use self::watch::{Situation, Watch};
 use crate::cluster_state::{ClusterState, NodeIdSet};
@@ -50,6 +53,7 @@ pub(crate) struct Sites {
     uplink: Uplink,
     contacts: Contacts,
     watch: Watch,
+    revivals: Revivals,
     /// Whether this node lacked a leader at the last tick.
     is_degraded: bool,
 }
@@ -77,12 +81,13 @@ impl Sites {
         } else if let Some(voter) = self.uplink.tick(leader.is_degraded, state, ctx) {
             SiteMessage::Keepalive { failed: verdicts(ctx).failed }.send(voter, ctx);
         }
+        let misses_leader = leader.heard_at.is_none_or(|at| ctx.now.time.since(at) >= ctx.settings.control.voter_degraded_after);
+        self.revivals.tick(misses_leader, state, ctx);
         // The leader of a region within one site ends the sessions of the hosts that fail there.
         if state.is_full() && (own.is_subscriber() || (own.site().is_some() && own.needs_all_members())) {
             // The leader removes no host of a ship.
-            let is_recent = |at: Time| ctx.now.time.since(at) < ctx.settings.control.voter_degraded_after;
             let situation = Situation {
-                misses_leader: own.is_aboard() || !leader.heard_at.is_some_and(is_recent),
+                misses_leader: own.is_aboard() || misses_leader,
                 is_degraded: leader.is_degraded,
                 is_uplink_down: own.is_subscriber() && self.uplink.failed_voters() > 0,
                 // Behind NAT, a firewall may admit only the connections to voters and subscribers. Silence then says nothing.
@@ -164,6 +169,7 @@ impl Sites {
 
     pub(crate) fn handle_pong(&mut self, sender: NodeId, token: u64, state: &ClusterState, ctx: &Context<'_>) {
         self.watch.handle_pong(sender, token, ctx.node, state, ctx.now.time);
+        self.revivals.handle_pong(sender, state, ctx);
     }
 
     pub(crate) fn handle_disconnected(&mut self, node: NodeId) {
@@ -173,6 +179,11 @@ impl Sites {
     /// The members that are out of reach, although this node does not probe them.
     pub(crate) fn hidden(&self) -> &OrdSet<NodeId> {
         &self.watch.hidden
+    }
+
+    /// The members of this node's site that answer, although they are marked as failed.
+    pub(crate) fn revived(&self) -> OrdSet<NodeId> {
+        self.revivals.members()
     }
 
     /// On a ship: the voter to which this node is connected.

@@ -4,6 +4,7 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Input;
 use hivemind_core::regions::Region;
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::timing::Timing;
 use hivemind_records::later::{self, LaterCommand, MemberTie, Session, SessionCommand, SessionId};
 
@@ -17,8 +18,8 @@ fn session_count(net: &Network) -> usize {
 }
 
 /// The site `oslo` has the region, and is cut off. Its host `holder` has a session.
-fn after_release() -> Network {
-    let mut net = cluster_of(Network::new(), &[]);
+fn after_release(net: Network) -> Network {
+    let mut net = cluster_of(net, &[]);
     for name in &HOSTS[..3] {
         net.start_in_site(name, NodeKind::RegionHost, &["v1"], "oslo", false);
     }
@@ -42,7 +43,7 @@ fn after_release() -> Network {
 
 #[test]
 fn a_session_lasts_when_its_region_gets_a_voter_in_another_site() {
-    let mut net = after_release();
+    let mut net = after_release(Network::new());
     net.cut_site("oslo", false);
     net.run(seconds(30));
     net.start_in_site("r4", NodeKind::RegionHost, &["v1"], "bergen", false);
@@ -57,7 +58,9 @@ fn a_session_lasts_when_its_region_gets_a_voter_in_another_site() {
 
 #[test]
 fn a_session_lasts_when_its_host_loses_its_membership_at_the_end_of_an_outage() {
-    let mut net = after_release();
+    let mut net = Network::new();
+    net.settings.features.retain(|feature| feature.as_str() != V0_1_3);
+    let mut net = after_release(net);
     let former = net.node("holder");
     net.kill("holder");
     net.cut_site("oslo", false);
@@ -67,4 +70,21 @@ fn a_session_lasts_when_its_host_loses_its_membership_at_the_end_of_an_outage() 
     net.restart("holder");
     net.run(seconds(75));
     assert_eq!(session_count(&net), 1);
+}
+
+#[test]
+fn the_site_decides_about_the_session_of_a_dormant_host() {
+    let mut net = after_release(Network::new());
+    let holder = net.node("holder");
+    net.kill("holder");
+    net.cut_site("oslo", false);
+    net.run(seconds(45));
+    net.cut_site("oslo", true);
+    net.restart("holder");
+    net.run(seconds(75));
+    assert!(view(&net, "v1").cluster_state.is_dormant(holder));
+    assert_eq!(session_count(&net), 1);
+    net.kill("holder");
+    net.run(seconds(75));
+    assert_eq!(session_count(&net), 0);
 }

@@ -6,6 +6,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::{Availability, View};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::feature::{self, FeatureName};
 
 use super::network::{Network, NodeKind, seconds};
@@ -112,7 +113,41 @@ fn a_cut_off_site_follows_its_own_hosts_and_keeps_them_when_the_link_returns() {
     assert_eq!(served(&net, "dns"), served(&net, "s1"));
     assert_eq!(net.config_text("s1", &changed).as_deref(), Some("restarted"));
     assert_eq!(net.node(&changed), id);
-    assert!(view(&net, "v1").member_by_name(&NodeName::new(&crashed).unwrap()).is_none());
+    let state = &view(&net, "v1").cluster_state;
+    assert!(state.is_dormant(state.host_by_name(&NodeName::new(&crashed).unwrap()).unwrap().node));
+}
+
+#[test]
+fn a_cut_off_site_works_with_the_hosts_that_were_down_at_the_cut_unless_they_were_evicted() {
+    let mut net = two_sites();
+    let down = ["dns", "b1", "b2", "b14"];
+    let ids = down.map(|host| net.node(host));
+    net.propose("b1", 2, ControlOperation::AnnounceRestart { node: net.node("b1"), grace: seconds(5) });
+    net.run(seconds(1));
+    down.iter().for_each(|host| net.kill(host));
+    net.run(seconds(30));
+    assert!(ids.iter().all(|node| view(&net, "v1").cluster_state.is_dormant(*node)));
+    assert!(!has_problem(&net, "b3", ProblemKind::Unreachable));
+    net.propose("v1", 2, ControlOperation::Leave { node: ids[2], reason: LeaveReason::Evicted });
+    net.run(seconds(3));
+
+    net.cut_site("b", true);
+    down.iter().for_each(|host| net.restart(host));
+    net.publish("b14", 3, "new");
+    net.run(seconds(20));
+    let mut alive = hosts("b", 14);
+    alive.remove("b2");
+    assert_eq!(served(&net, "dns"), alive);
+    assert_eq!(net.config_text("dns", "b14").as_deref(), Some("new"));
+    net.kill("b1");
+    alive.remove("b1");
+    net.run(seconds(5));
+    assert_eq!(served(&net, "dns"), alive);
+
+    net.cut_site("b", false);
+    net.run_checked(seconds(20), |net| assert_eq!(&served(net, "dns") - &hosts("a", 2), alive));
+    assert_eq!(served(&net, "s1"), &alive | &hosts("a", 2));
+    assert_eq!(net.node("b14"), ids[3]);
 }
 
 /// With the random order of SWIM alone, about one of these crashes in twenty takes longer.

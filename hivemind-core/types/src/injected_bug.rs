@@ -121,4 +121,8 @@ pub enum InjectedBug {
     ResultsNotCompared,
     /// L6: a ship gets each change of a config, although it does not use it.
     UnusedChangesSent,
+    /// L1: a cut-off site ignores a host that had failed before the cut, and runs again.
+    RevivedHostIgnored,
+    /// L1: the shore sends its events to a ship that lacks an enabled feature.
+    RefusedShipInformed,
 }

@@ -20,3 +20,8 @@ pub fn fit_one_host<'a>(roles: impl Iterator<Item = &'a crate::ids::SectionKind>
 
 /// The section with what programs have announced on a host while its site was cut off. The node publishes it, and no role declares it.
 pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
+
+/// Sets the members of the node's site that the voters have marked as failed, and that answer again.
+pub fn set_revived(view: &mut crate::view::View, members: imbl::OrdSet<crate::ids::NodeId>) {
+    view.cluster_state.local.revived = members;
+}

@@ -384,7 +384,8 @@ impl AccessRules {
         let is_known = self.position >= tie.since;
         match tie.local_host(&self.region, state) {
             // The cluster cannot tell a cut link from a failure, and may hear of a reboot weeks later. So the site decides about both.
-            Some(host) => self.silent_hosts.contains(&host.node) || (is_known && !state.holds_local_ties_of(&host.name)),
+            Some(host) if self.silent_hosts.contains(&host.node) => true,
+            Some(host) => is_known && !state.is_member(host.node) && !state.holds_ties_of(&host.name),
             None => is_known && !state.holds_tie(tie.member, Index(tie.since.1)),
         }
     }

@@ -103,10 +103,14 @@ impl ReplicatedState {
             return Ok(None);
         }
         features::require_enabled(&self.cluster_state, &request.features)?;
+        let mut supersedes = self.membership_of(request);
         if let Some(owner) = self.cluster_state.member_by_name(&request.name).filter(|owner| owner.key != request.key) {
-            return Err(ControlRefusal::NameInUse { name: request.name.clone(), owner: owner.key });
+            // Only its enrollment reserves the name of a host that is down.
+            if !self.cluster_state.is_dormant(owner.node) || supersedes.is_some() {
+                return Err(ControlRefusal::NameInUse { name: request.name.clone(), owner: owner.key });
+            }
+            supersedes = Some(owner.node);
         }
-        let supersedes = self.membership_of(request);
         if let Some(old) = supersedes.filter(|old| self.cluster_state.raft_members().contains_key(old)) {
             return Err(ControlRefusal::StillVoter { node: old });
         }

@@ -1,10 +1,14 @@
 //! Decides the command that ends a membership.
 
-use super::{Decision, ReplicatedState};
+use super::admission::AdmissionState;
+use super::neighborhoods::site_of;
+use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
+use crate::cluster_state::ClusterState;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeId, PublicKey};
 use crate::time::Timestamp;
-use crate::wire::event::{Event, LeaveReason};
+use crate::wire::event::{Event, EventDetail, LeaveReason};
+use crate::wire::feature::V0_1_3;
 
 /// The maximum number of reporters in the reason of a leave.
 pub(in crate::control) const MAX_REPORTERS: usize = 64;
@@ -25,7 +29,28 @@ pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Co
     }
 }
 
+/// Whether a failure leaves a member [dormant](ClusterState::is_dormant). Only the voters can assign a new id, and its site may be cut off
+/// when it returns. Ephemeral hosts, and voters that a recovery has given up, are not expected back.
+pub(super) fn keeps_id(node: NodeId, state: &ClusterState, admission: &AdmissionState) -> bool {
+    let Some(member) = state.member(node) else { return false };
+    let is_expected_back = !admission.ephemeral.has_host(&member.key) && !state.is_lost_voter(node);
+    state.has_feature(V0_1_3) && site_of(member, state).is_some() && is_expected_back
+}
+
 impl ReplicatedState {
+    /// Marks a member that [keeps its id](keeps_id) as failed.
+    pub(super) fn make_dormant(&mut self, node: NodeId, reporters: &[NodeId]) -> DetailedDecision {
+        let key = self.cluster_state.require_member(node)?.key;
+        if self.cluster_state.is_restarting(node, self.log_time) {
+            return Err(ControlRefusal::Restarting { node });
+        }
+        if self.cluster_state.has_failed(node) && !self.cluster_state.is_cut_off(node) {
+            return Ok(None);
+        }
+        self.admission.enrolled_keys.set_last_seen(&key, self.stopped_at(node, &key));
+        Ok(Some(DecidedEvent { event: Event::RestartOverdue { node }, detail: Some(EventDetail::Dormant { reporters: reporters.to_vec() }) }))
+    }
+
     pub(super) fn leave(&mut self, node: NodeId, reason: &LeaveReason) -> Decision {
         if *reason == LeaveReason::Requested
             && let Some(event) = self.forget_absent_host(node)

@@ -46,9 +46,13 @@ pub(super) fn mark_cut_off(cluster_state: &ClusterState, node: NodeId) -> Detail
 }
 
 /// Ends an announced restart. Has no effect if there is none.
-pub(super) fn finish_restart(cluster_state: &ClusterState, node: NodeId) -> Decision {
-    cluster_state.require_member(node)?;
-    Ok(cluster_state.restarting().contains_key(&node).then_some(Event::Restarted { node }))
+pub(super) fn finish_restart(cluster_state: &ClusterState, node: NodeId) -> DetailedDecision {
+    let member = cluster_state.require_member(node)?;
+    let detail = match cluster_state.neighborhood_of(node) {
+        Some((neighborhood, _)) if cluster_state.is_dormant(node) => Some(EventDetail::Returned { member: Box::new(member.clone()), neighborhood }),
+        Some(_) | None => None,
+    };
+    Ok(cluster_state.restarting().contains_key(&node).then_some(DecidedEvent { event: Event::Restarted { node }, detail }))
 }
 
 /// Ends an overdue restart. Uses the log clock, so all voters agree. Has no effect if the member is back or

@@ -125,9 +125,12 @@ impl ReplicatedState {
             ControlOperation::Leave { node, reason: reason @ LeaveReason::Requested } if is_ephemeral(node) => {
                 return Ok(self.leave(*node, reason)?.map(DecidedEvent::departure));
             }
+            ControlOperation::Leave { node, reason: LeaveReason::Failed { reporters } } if leave::keeps_id(*node, cluster_state, admission) => {
+                return self.make_dormant(*node, reporters);
+            }
             ControlOperation::Leave { node, reason } => self.leave(*node, reason),
             ControlOperation::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
-            ControlOperation::FinishRestart { node } => member_updates::finish_restart(cluster_state, *node),
+            ControlOperation::FinishRestart { node } => return member_updates::finish_restart(cluster_state, *node),
             ControlOperation::ExpireRestart { node } => return member_updates::expire_restart(cluster_state, *node, now),
             ControlOperation::UpdateAddresses { node, seq, addresses } => {
                 member_updates::update_addresses(cluster_state, *node, *seq, addresses)

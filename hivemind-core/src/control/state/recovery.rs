@@ -101,7 +101,8 @@ impl ReplicatedState {
             self.admission.enrolled_keys.set_last_seen(&member.key, seen);
         }
         // The lost voters count as failed soon. If they return, they join again.
-        let is_other = |other: &NodeId| *other != node && !lost.contains(other) && !absent.contains(other);
+        let is_other =
+            |other: &NodeId| *other != node && !lost.contains(other) && !absent.contains(other) && !self.cluster_state.is_dormant(*other);
         let others: Vec<NodeId> = self.cluster_state.members().keys().copied().filter(is_other).collect();
         for node in others {
             self.append_event(&Event::Restarting { node, until });

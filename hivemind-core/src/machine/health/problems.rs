@@ -47,7 +47,9 @@ impl Machine {
         let Some(log) = self.event_log.as_ref().filter(|_| self.phase == Phase::Member) else { return };
         let state = log.cluster_state();
         // A member that is cut off has a problem of its own, and returns by itself.
-        for node in self.problems.due_pings(|node| state.is_member(node) && !state.is_cut_off(node), self.now.time) {
+        for node in
+            self.problems.due_pings(|node| state.is_member(node) && !state.is_cut_off(node) && !state.is_dormant(node), self.now.time)
+        {
             context!(self).transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
         }
         let home_voter = self.sites.home_voter();
@@ -263,7 +265,7 @@ impl Machine {
         let unreachable: BTreeSet<NodeId> = self.membership.unreachable().iter().chain(without_answer).copied().collect();
         let unreachable = unreachable.into_iter();
         let is_restarting = |node: NodeId| state.restarting_until(node).is_some() && !state.is_awaited(node);
-        let unreachable = unreachable.filter(|node| state.is_member(*node) && !is_restarting(*node));
+        let unreachable = unreachable.filter(|node| state.is_member(*node) && !state.is_dormant(*node) && !is_restarting(*node));
         let describe = |node: NodeId| {
             let address = state.member(node).and_then(|member| member.addresses.first()).map_or_else(String::new, |at| format!(" at {at}"));
             let mut message = format!("cannot reach {}{address}; check its daemon, its network and the firewalls", name_of(state, node));

@@ -22,6 +22,7 @@ impl Machine {
         self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
         self.views.has_site_order = self.sites.has_site_order();
         self.views.set_home_voters(self.sites.home_voters(self.node()));
+        self.views.set_revived(self.sites.revived());
         self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
         self.adopt_reach();
         self.update_ship_use();

@@ -70,6 +70,9 @@ impl ClusterState {
             (Event::MemberUpdated { member, .. }, Some(EventDetail::StateMachinesDeclared(names))) if self.has_feature(V0_1_3) => {
                 return self.state_machines_declared(member.node, names);
             }
+            (Event::RestartOverdue { node }, Some(EventDetail::Dormant { .. })) if self.has_feature(V0_1_3) => {
+                return self.member_failed_in_site(*node, event, time);
+            }
             (Event::RegionChanged { group, region, members }, Some(EventDetail::StateMachineAdopted)) if self.has_feature(V0_1_3) => {
                 self.begin_to_follow(*group, region);
                 return self.region_changed(*group, region, members);
@@ -78,7 +81,7 @@ impl ClusterState {
         }
         if let Some(detail) = &detail
             && !matches!(event, Event::CredentialsChanged(_))
-            && *detail != EventDetail::EphemeralHostGone
+            && !matches!(detail, EventDetail::EphemeralHostGone | EventDetail::Returned { .. })
         {
             return self.apply_timing_detail(event, detail);
         }
@@ -149,6 +152,15 @@ impl ClusterState {
         self.update_ties(event);
         self.update_absent_hosts(event, time);
         self.is_member(node).then_some(())
+    }
+
+    fn member_failed_in_site(&mut self, node: NodeId, event: &Event, time: Timestamp) -> Option<()> {
+        // A member that was cut off has been down since then.
+        if !self.is_cut_off(node) {
+            self.member_cut_off(node, event, time)?;
+        }
+        self.restarting.insert(node, super::FAILED);
+        Some(())
     }
 
     fn member_joined(

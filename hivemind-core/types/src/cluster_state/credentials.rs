@@ -197,6 +197,8 @@ mod tests {
             .with::<EventDetail>("EventDetail")
             .with_added_variant("EventDetail::StateMachinesDeclared", crate::wire::feature::V0_1_3)
             .with_added_variant("EventDetail::StateMachineAdopted", crate::wire::feature::V0_1_3)
+            .with_added_variant("EventDetail::Dormant", crate::wire::feature::V0_1_3)
+            .with_added_variant("EventDetail::Returned", crate::wire::feature::V0_1_3)
             .assert_unchanged();
     }
 }

@@ -17,6 +17,7 @@ pub(crate) struct LocalKnowledge {
     pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
     pub(crate) home_voters: OrdMap<NodeId, NodeId>,
     pub(crate) overdue_restarts: OrdSet<NodeId>,
+    pub(crate) revived: OrdSet<NodeId>,
 }
 
 impl PartialEq for LocalKnowledge {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{CUT_OFF, ClusterState, Neighborhood, Scope};
 use crate::ids::{NeighborhoodId, NodeId};
-use crate::wire::feature::SITES;
+use crate::wire::feature::{SITES, V0_1_3};
 use crate::wire::member_info::MemberInfo;
 
 impl ClusterState {
@@ -37,7 +37,7 @@ impl ClusterState {
 
     /// The neighborhoods without `own`, unless they are empty, cut off, or on a ship.
     pub fn other_neighborhoods_ashore(&self, own: NodeId) -> impl Iterator<Item = (NeighborhoodId, &Neighborhood)> {
-        let is_ashore = |node: &NodeId| !self.is_aboard(*node) && !self.is_cut_off(*node);
+        let is_ashore = |node: &NodeId| !self.is_aboard(*node) && !self.is_cut_off(*node) && !self.is_dormant(*node);
         let all = self.neighborhoods.iter().map(|(id, neighborhood)| (*id, neighborhood));
         all.filter(move |(_, neighborhood)| !neighborhood.members.contains(&own) && neighborhood.members.iter().any(is_ashore))
     }
@@ -56,9 +56,24 @@ impl ClusterState {
     }
 
     /// Whether a member has a mark that does not count in its own site: it is only cut off, or on a ship. There it may be repaired weeks
-    /// before it can lift the mark.
+    /// before it can lift the mark. In a view, this also holds for a failed member of a cut-off site that answers again.
     pub fn may_run_in_its_site(&self, node: NodeId) -> bool {
-        self.is_cut_off(node) || (self.has_failed(node) && self.is_aboard(node))
+        self.is_cut_off(node) || (self.has_failed(node) && (self.is_aboard(node) || self.local.revived.contains(&node)))
+    }
+
+    /// Whether a member has failed, and keeps its id only because it has a site. So it can return while that site is cut off.
+    /// Lists show it as a host that is down, and not as a member. False if it is out of scope.
+    pub fn is_dormant(&self, node: NodeId) -> bool {
+        if !self.has_failed(node) || self.may_run_in_its_site(node) || self.stays_when_down(node) {
+            return false;
+        }
+        // Any other member with this mark has just lost its vote, and is about to be removed.
+        self.has_feature(V0_1_3) && self.site_of(node).is_some() && !self.is_lost_voter(node)
+    }
+
+    /// The number of members that are not known to be [dormant](Self::is_dormant).
+    pub fn active_member_count(&self) -> usize {
+        self.member_ids.len() - self.failed().filter(|node| self.is_dormant(*node)).count()
     }
 
     /// Like [`ClusterState::has_failed`], but false if the member [may run](Self::may_run_in_its_site) in the site of `observer`.

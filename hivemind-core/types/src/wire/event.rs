@@ -229,6 +229,18 @@ pub enum EventDetail {
     StateMachinesDeclared(BTreeSet<RegionName>),
     /// With [`Event::RegionChanged`]: the group continues the log of a state machine that had the voters of the control plane.
     StateMachineAdopted,
+    /// With [`Event::RestartOverdue`]: the member has failed, and [is dormant](crate::cluster_state::ClusterState::is_dormant).
+    Dormant {
+        /// The members whose probes failed.
+        reporters: Vec<NodeId>,
+    },
+    /// With [`Event::Restarted`]: the member was dormant.
+    Returned {
+        /// The member, which may be out of scope.
+        member: Box<MemberInfo>,
+        /// The neighborhood in which it has stayed.
+        neighborhood: NeighborhoodId,
+    },
 }
 
 /// Why a membership ended.

@@ -146,7 +146,9 @@ impl PlacedEntry {
     /// Whether it is bound, and all its instances are on a host that was removed as failed.
     fn is_bound_to_down_host(&self, view: &View) -> bool {
         let state = &view.cluster_state;
-        let is_down = |host: &Option<NodeId>| host.is_some_and(|host| !state.is_member(host) && state.absent_by_id().contains_key(&host));
+        let is_down = |host: &Option<NodeId>| {
+            host.is_some_and(|host| (!state.is_member(host) || state.is_dormant(host)) && state.absent_by_id().contains_key(&host))
+        };
         self.entry.is_bound && self.entry.fault.is_none() && !self.hosts.is_empty() && self.hosts.iter().all(is_down)
     }
 

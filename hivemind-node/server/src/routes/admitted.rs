@@ -84,7 +84,7 @@ pub(super) async fn is_ephemeral(request: &RequestContext, view: &View, key: &Pu
 
 fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> AdmittedHost {
     let EnrolledKey { key, info: enrolled } = known;
-    let member = view.cluster_state.member_by_key(&key);
+    let member = view.cluster_state.member_by_key(&key).filter(|member| !view.cluster_state.is_dormant(member.node));
     let last_seen_ms = match member.map(|member| state(view, member.node)) {
         Some(MemberState::Reachable) => request.app.handle.wall_time().0,
         Some(_) => request.app.history.lost_at(enrolled.name.as_str()).unwrap_or(enrolled.last_seen.0),

@@ -46,7 +46,7 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
         condition: condition(machine.condition),
         drained: member.is_some_and(|member| member.is_drained),
         drain_reason: member.and_then(|member| member.drain_reason.as_ref()).map(ToString::to_string),
-        members: view.as_ref().map_or(0, |view| view.cluster_state.member_ids().len() as u64),
+        members: view.as_ref().map_or(0, |view| view.cluster_state.active_member_count() as u64),
         neighborhoods: view.as_ref().map_or(0, |view| view.cluster_state.neighborhood_count()),
         configs: machine.configs as u64,
         own_config_seq: machine.own_seq.0,

@@ -103,7 +103,7 @@ fn write(html: &mut String, app: &AppState, view: &View, cluster_problems: &[Mem
         cluster = cluster_state.cluster(),
         position = cluster_state.position(),
         leader = Escaped(leader),
-        members = cluster_state.member_ids().len(),
+        members = cluster_state.active_member_count(),
         neighborhoods = cluster_state.neighborhood_count(),
         configs = machine.configs,
         incomplete = if has_all_configs(view) { "" } else { ", incomplete" },

@@ -194,7 +194,9 @@ impl Catalog {
         let mut added = BTreeMap::new();
         for &node in nodes {
             let host = CatalogHost::seen_from(viewpoint, node);
-            if let Some(member) = self.view.member(node) {
+            if let Some(member) = self.view.member(node)
+                && !self.view.cluster_state.is_dormant(node)
+            {
                 let Located { item, cut_off, labels, .. } = members::located(&self.view, member, host.as_ref());
                 let item = Arc::new(item);
                 self.members.insert(member.name.to_string(), Arc::clone(&item));
@@ -328,6 +330,7 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
     nodes.extend(keys(before.members(), after.members()).chain(keys(before.raft_members(), after.raft_members())));
     nodes.extend(keys(before.absent_by_id(), after.absent_by_id()).chain(keys(old.last_configs(), new.last_configs())));
     nodes.extend(keys(before.restarting(), after.restarting()));
+    nodes.extend(after.failed().filter(|node| old.has_failed(*node) != new.has_failed(*node)));
     if let Some(trials) = PortTrials::of(new) {
         nodes.extend(trials.changed_hosts(PortTrials::of(old), new));
     }

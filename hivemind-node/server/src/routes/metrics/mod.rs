@@ -185,7 +185,7 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
         (MemberState::Restarting, "restarting", 0),
         (MemberState::Unknown, "unknown", 0),
     ];
-    for node in view.cluster_state.members().keys() {
+    for node in view.cluster_state.members().keys().filter(|node| !view.cluster_state.is_dormant(**node)) {
         let found = state(&view, *node);
         counters.iter_mut().filter(|(state, ..)| *state == found).for_each(|(_, _, count)| *count += 1);
     }
@@ -195,7 +195,7 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
     }
     sites::write_own(text, &view);
     sites::write_bytes(text, &view, handle.ship_bytes());
-    text.gauge("hivemind_members", "Members of the cluster.", view.cluster_state.member_ids().len());
+    text.gauge("hivemind_members", "Members of the cluster.", view.cluster_state.active_member_count());
     text.gauge("hivemind_neighborhoods", "Neighborhoods of the cluster.", view.cluster_state.neighborhood_count());
     text.gauge(
         "hivemind_voters",
