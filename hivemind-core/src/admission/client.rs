@@ -26,6 +26,8 @@ use crate::wire::member_info::{JoinRequest, MemberInfo, SignedJoin};
 
 /// Each request goes to this many seeds, and to as many known members.
 const RECIPIENTS: usize = 3;
+/// A ship that reaches no voter asks this many other members ashore.
+const WITNESSES: usize = 2;
 /// A restarted member with a site waits this long for an answer.
 const RESUME_PATIENCE: Duration = Duration::from_secs(2);
 /// It waits this long for a snapshot.
@@ -111,6 +113,7 @@ impl Admission {
 
     /// A known voter sent a frame to this node.
     pub(crate) fn on_voter_frame(&mut self) {
+        self.refusal = None;
         self.client.claims.on_voter_frame();
     }
 
@@ -232,14 +235,22 @@ impl Admission {
         // The seeds of a large cluster could not accept a connection from each member that starts.
         let is_large = own.cluster_state.is_some_and(|state| state.turns_at_voters() > 1);
         let asks_seeds = !is_large || own.phase != Phase::Resuming || ctx.rng.below(8) == 0;
-        let seeds = ctx.rng.sample(&seeds, if asks_seeds { RECIPIENTS } else { 0 });
+        let mut seeds = ctx.rng.sample(&seeds, if asks_seeds { RECIPIENTS } else { 0 });
         let own_key = ctx.keys.public();
         let members = own.cluster_state.into_iter().flat_map(|state| state.members().values());
         let own_member = own.cluster_state.and_then(|state| state.member(ctx.node));
         let can_connect = |member: &MemberInfo| own_member.map_or(!member.is_behind_nat(), |own| member.accepts_connections_from(own));
         let members: Vec<NodeId> =
             members.filter(|member| member.key != own_key && can_connect(member)).map(|member| member.node).collect();
-        let members = ctx.rng.sample(&members, RECIPIENTS);
+        let members = match own.cluster_state {
+            Some(state) if own.phase == Phase::Member && state.is_aboard(ctx.node) => {
+                if ctx.timers.links.home_voter.is_some() {
+                    seeds.clear();
+                }
+                recipients_of_ship(&members, state, ctx)
+            }
+            _ => ctx.rng.sample(&members, RECIPIENTS),
+        };
         if let Some(RecoveredVoter { key, address: Some(address) }) = self.client.claims.recovered_by {
             ctx.transmit_to(Recipient::Peer { key, address }, Channel::Ordered, message.clone());
         }
@@ -487,6 +498,22 @@ impl Admission {
             Some(_) | None => self.on_snapshot(peer, snapshot, own, ctx),
         }
     }
+}
+
+/// Those of the reachable `members` that a host of a ship asks. Each new connection ashore costs kilobytes, so it asks the same few.
+fn recipients_of_ship(members: &[NodeId], state: &ClusterState, ctx: &mut Context<'_>) -> Vec<NodeId> {
+    let (aboard, mut ashore): (Vec<NodeId>, Vec<NodeId>) = members.iter().partition(|node| state.is_aboard(**node));
+    let mut recipients = ctx.rng.sample(&aboard, RECIPIENTS);
+    if let Some(voter) = ctx.timers.links.home_voter {
+        recipients.push(voter);
+        return recipients;
+    }
+    recipients.extend(ctx.rng.sample(&Vec::from_iter(state.voters()), 1));
+    // If all voters are lost, another member knows the address of the restored one. Firewalls let a ship reach the subscribers.
+    ashore.retain(|node| !state.is_voter(*node) && !state.has_failed(*node));
+    ashore.sort_by_key(|node| !state.member(*node).is_some_and(|member| member.is_subscriber()));
+    recipients.extend(ashore.into_iter().take(WITNESSES));
+    recipients
 }
 
 /// The time within which a correct member answers a join request. It gives up on the control plane after half of it.

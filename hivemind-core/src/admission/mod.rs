@@ -5,12 +5,14 @@
 //! | `client` | requests to join, to resume or to resync, and judges the answers |
 //! | `claim_verifier`, `join_responses` | decide when to believe an answer that no known voter gave |
 //! | `server` | answers the requests of other nodes |
+//! | `refused_ships` | keeps from a ship what would stop it, and reports why it cannot return |
 //! | `snapshot_transfer` | carries a cluster state from the server to the client |
 //! | `return_announcement`, `settings_update` | tell the cluster what has changed since the last start |
 
 mod claim_verifier;
 mod client;
 mod join_responses;
+mod refused_ships;
 mod return_announcement;
 mod server;
 mod settings_update;
@@ -19,6 +21,7 @@ mod snapshot_transfer;
 use std::net::SocketAddr;
 
 use self::client::Client;
+pub(crate) use self::refused_ships::RefusedShips;
 use self::return_announcement::ReturnAnnouncement;
 use self::server::Server;
 pub(crate) use self::server::notify_copy;
@@ -29,6 +32,7 @@ use crate::control_outcome::ControlRefusal;
 use crate::ids::{Index, NodeId, PublicKey};
 use crate::message::{ClusterSnapshot, EventBatch};
 use crate::own_membership::{NodeProfile, OwnMembership, Phase};
+use crate::problem::Finding;
 use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Checkpoint;
@@ -87,6 +91,10 @@ pub(crate) struct Admission {
     membership_confirmed: bool,
     /// The node proposed to end its own membership, and was not refused.
     leave_requested: bool,
+    /// On a ship: why a member has refused this node, since the last frame of a voter.
+    refusal: Option<ControlRefusal>,
+    /// That member, until this node asks it again.
+    refused_by: Option<PublicKey>,
 }
 
 impl Admission {
@@ -99,6 +107,8 @@ impl Admission {
             settings_update: SettingsUpdate::default(),
             membership_confirmed: false,
             leave_requested: false,
+            refusal: None,
+            refused_by: None,
         }
     }
 
@@ -125,6 +135,22 @@ impl Admission {
     /// That proposal was certainly not committed.
     pub(crate) fn on_leave_refused(&mut self) {
         self.leave_requested = false;
+    }
+
+    /// A member refuses this host of a ship. A false notice only slows it down until a voter answers.
+    pub(crate) fn on_ship_refused(&mut self, peer: PublicKey, refusal: ControlRefusal) {
+        self.refused_by = Some(peer);
+        self.refusal = Some(refusal);
+    }
+
+    /// Whether this node is refused. Without a leader, it then sends nothing ashore but the question whether it is still a member.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.refusal.is_some()
+    }
+
+    /// Why this node [is refused](Self::is_refused), and what to do.
+    pub(crate) fn refusal_finding(&self) -> Option<Finding> {
+        self.refusal.as_ref().map(refused_ships::own_finding)
     }
 
     fn end_of_membership(&self) -> Output {

@@ -108,7 +108,7 @@ use self::requests::voter_confirmations::VoterConfirmations;
 use self::requests::voter_survey::Surveys;
 use self::routing::outputs::gossip_peers;
 use self::view_builder::ViewBuilder;
-use crate::admission::Admission;
+use crate::admission::{Admission, RefusedShips};
 use crate::cluster_state::ClusterState;
 use crate::configs::{ClusterContext, Configs};
 use crate::context::{DropReason, Outbox};
@@ -157,6 +157,7 @@ pub struct Machine {
     effects: EffectQueue,
 
     admission: Admission,
+    refused_ships: RefusedShips,
     membership: Membership,
     sites: Sites,
     /// Runs on voters and learners only.
@@ -233,11 +234,21 @@ impl Machine {
                     answer = self.received_backup.take().map(InputAnswer::Backup);
                 }
             }
+            MachineInput::Connected { peer, features } => {
+                self.refused_ships.on_connected(peer, &features, &self.settings);
+                return None;
+            }
+            MachineInput::Distrusted { peer } => {
+                if let Some(log) = &self.event_log {
+                    self.refused_ships.on_distrusted(peer, log.cluster_state(), self.now.time);
+                }
+            }
             MachineInput::Disconnected { peer } => {
                 let node = member_with_key(&peer);
                 if let Some(node) = node {
                     self.membership.handle_disconnected(node, &mut context!(self));
                     self.sites.handle_disconnected(node);
+                    self.configs.handle_disconnected(node);
                     self.groups.abandon_watches(node);
                 }
                 if let Some((control, node)) = self.control.as_mut().zip(node) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use imbl::OrdMap;
 
-use super::announcements::Announcements;
+use super::event_notices::EventNotices;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::NodeId;
@@ -37,7 +37,7 @@ pub(super) struct Contacts {
     next_review: Time,
     /// Since when this node has led without a pause. Before that, it may have been cut off itself.
     leads_since: Option<Time>,
-    pub(super) announcements: Announcements,
+    pub(super) event_notices: EventNotices,
 }
 
 /// A host of a ship is cut off if its keepalive is 90 s late, by default.
@@ -46,6 +46,13 @@ fn ship_patience(settings: &Settings) -> Duration {
 }
 
 impl Contacts {
+    /// The longest time for which a member may have been silent, before its mark if it has one.
+    pub(super) fn max_silence(&self, node: NodeId, settings: &Settings, now: Time) -> Duration {
+        let silence = self.heard_at.get(&node).map_or_else(|| ship_patience(settings), |at| now.since(*at));
+        // The voters share what they hear, and the leader marks members, once in this time.
+        silence + review_interval(settings) * 2
+    }
+
     pub(super) fn record(&mut self, node: NodeId, now: Time) {
         self.heard_at.insert(node, now);
         self.unshared_members.insert(node);
@@ -58,7 +65,7 @@ impl Contacts {
         self.failed_aboard.extend(failed.iter().copied().filter(is_confirmed));
         self.has_new_home |= self.set_home(host, ctx.node);
         self.unshared_homed.insert(host);
-        self.announcements.handle_keepalive(host, state);
+        self.event_notices.handle_keepalive(host, state);
     }
 
     /// Returns whether that is a change. Otherwise, the map keeps its memory, which the view shares.
@@ -86,7 +93,7 @@ impl Contacts {
         } else if was_paused || self.leads_since.is_none() {
             self.leads_since = Some(now);
         }
-        self.announcements.tick(&self.home_voters, state, ctx);
+        self.event_notices.tick(&self.home_voters, state, ctx);
         let is_due = now >= self.next_review;
         if is_due || self.has_new_home {
             self.share(state, ctx);

@@ -4,21 +4,22 @@
 //! |---|---|---|
 //! | `uplink` | hosts of ships | keeps one connection ashore |
 //! | `contacts` | voters | finds the members that are cut off |
-//! | `announcements` | voters | tells ships of the events that they need |
+//! | `event_notices` | voters | tells ships of the events that they need |
 //! | `revivals` | hosts with a site | finds the failed members that return while the site is cut off |
 //! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
 //!
 //! Silence between sites does not show which side has failed. So this subsystem only marks or hides members, and ends no membership.
 //! It stores nothing. A node that loses one of these jobs forgets what it knew there, and counts silence from zero if the job returns.
 
-mod announcements;
 mod contacts;
+mod event_notices;
 mod poll;
 mod revivals;
 mod uplink;
 mod watch;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use imbl::{OrdMap, OrdSet};
 
@@ -32,6 +33,7 @@ use crate::frame::Channel;
 use crate::ids::{Index, NodeId};
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::{NodeMessage, SiteMessage};
+use crate::settings::Settings;
 use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Event;
@@ -148,13 +150,13 @@ impl Sites {
     /// `is_departure`: the event says that an ephemeral host is gone.
     pub(crate) fn handle_event(&mut self, index: Index, event: &Event, is_departure: bool, state: &ClusterState, own: NodeId) {
         if state.is_voter(own) {
-            self.contacts.announcements.handle_event(index, event, is_departure, state);
+            self.contacts.event_notices.handle_event(index, event, is_departure, state);
         }
     }
 
     /// A host aboard has the events up to `index`, and names the members that it uses.
     pub(crate) fn handle_uses(&mut self, host: NodeId, index: Index, members: Option<NodeIdSet>) {
-        self.contacts.announcements.handle_uses(host, index, members);
+        self.contacts.event_notices.handle_uses(host, index, members);
     }
 
     /// On a ship: names these members to the home voter, unless it knows them. `None`: all.
@@ -179,6 +181,11 @@ impl Sites {
     /// The members that are out of reach, although this node does not probe them.
     pub(crate) fn hidden(&self) -> &OrdSet<NodeId> {
         &self.watch.hidden
+    }
+
+    /// On a voter: the longest time for which a member may have been silent, before its mark if it has one.
+    pub(crate) fn max_silence(&self, node: NodeId, settings: &Settings, now: Time) -> Duration {
+        self.contacts.max_silence(node, settings, now)
     }
 
     /// The members of this node's site that answer, although they are marked as failed.

@@ -44,6 +44,7 @@ mod raft_groups;
 mod record_files;
 mod record_repairs;
 mod recovery;
+mod refused_ships;
 mod region_copies;
 mod regions;
 mod removed_voter;

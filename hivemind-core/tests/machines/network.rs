@@ -553,6 +553,11 @@ impl Network {
         match event {
             Pending::Frame { from, to, channel, bytes } => {
                 let (peer, source) = (self.nodes[&from].keys.0, self.nodes[&from].address);
+                let sender =
+                    self.nodes[&from].machine.as_ref().filter(|machine| machine.settings().location().is_some_and(|at| at.is_behind_nat));
+                if let Some(features) = sender.map(|machine| machine.settings().features.clone()) {
+                    self.handle(&to, MachineInput::Connected { peer, features });
+                }
                 self.connections.insert((to.clone(), peer), from);
                 self.handle(&to, Input::Received { peer, source, channel, bytes, queued_for: Duration::ZERO });
             }

@@ -146,8 +146,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Ca { subcommand } => match subcommand {
             None => ca::print_certificates(&cli.server, printer).await,
             Some(CaSubcommand::Show) => ca::show(&client()?, printer).await,
-            Some(CaSubcommand::Rotate) => ca::rotate(&client()?, printer).await,
-            Some(CaSubcommand::Retire { now }) => ca::retire(&client()?, *now, printer).await,
+            Some(CaSubcommand::Rotate { yes }) => ca::rotate(&client()?, *yes, printer).await,
+            Some(CaSubcommand::Retire { now, yes }) => ca::retire(&client()?, *now, *yes, printer).await,
         },
         CliSubcommand::Recover(args) => recover::recover(&client()?, args, printer).await,
         CliSubcommand::Backup(args) => backup::run(&cli.server, args, printer).await,

@@ -2,14 +2,16 @@
 //!
 //! One task runs all parts of a connection, so that the end of any part closes the connection.
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
+use hivemind_core::wire::feature::FeatureName;
 use hivemind_supervisor::catch_panic;
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 
@@ -80,7 +82,7 @@ pub(super) struct EstablishedConnection {
     pub(super) connection: Connection,
     pub(super) peer: PublicKey,
     pub(super) instance: u64,
-    has_compact_datagrams: bool,
+    features: BTreeSet<FeatureName>,
     send: SendStream,
     receive: RecvStream,
 }
@@ -124,8 +126,7 @@ pub(super) async fn exchange_hellos(connection: Connection, own_hello: &Hello) -
         return Err(ConnectionRefusal::OtherVersion);
     };
     tracing::debug!(peer = %connection.remote_address(), wire = version, ?features, "connected");
-    let has_compact_datagrams = features.iter().any(|feature| feature.as_str() == compact_datagrams::FEATURE);
-    Ok(EstablishedConnection { connection, peer, instance, has_compact_datagrams, send, receive })
+    Ok(EstablishedConnection { connection, peer, instance, features, send, receive })
 }
 
 fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVersions) {
@@ -179,7 +180,9 @@ pub fn is_other_ca_error(error: &ConnectionError) -> bool {
 
 /// Adds a connection to the table, sends the queued frames, and runs the connection in a new task.
 pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedConnection, is_outgoing: bool) {
-    let EstablishedConnection { connection, peer, instance, has_compact_datagrams, send, receive } = established;
+    let EstablishedConnection { connection, peer, instance, features, send, receive } = established;
+    let has_compact_datagrams = features.iter().any(|feature| feature.as_str() == compact_datagrams::FEATURE);
+    shared.new_peers.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, features);
     let (ordered, ordered_out) = queue(shared.settings.queue_bytes);
     let (bulk, bulk_out) = queue(shared.settings.queue_bytes);
     let connection = Arc::new(PeerConnection {

@@ -38,7 +38,7 @@ mod tls;
 mod udp_socket;
 mod uplink_pace;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
@@ -49,6 +49,7 @@ use bytes::Bytes;
 use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::{Destination, MachineInput};
+use hivemind_core::wire::feature::FeatureName;
 use hivemind_supervisor::{TaskTracker, catch_panic};
 use quinn::{Endpoint, SendDatagramError, VarInt};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -132,6 +133,8 @@ struct Shared {
     dials: Semaphore,
     certificate_resolver: Arc<tls::CertificateResolver>,
     enrollments: Mutex<Enrollments>,
+    /// The features in the hellos that the driver has not taken yet.
+    new_peers: Mutex<BTreeMap<PublicKey, BTreeSet<FeatureName>>>,
     /// The address of the last process with this node's key on another machine.
     copy: watch::Sender<Option<SocketAddr>>,
     /// Why no connections are accepted any more.
@@ -181,6 +184,7 @@ impl Transport {
             dials: Semaphore::new(settings.max_dials),
             certificate_resolver: configs.certificate_resolver,
             enrollments: Mutex::new(Enrollments::Disabled),
+            new_peers: Mutex::default(),
             settings,
             copy: watch::Sender::new(None),
             failure: watch::Sender::new(None),
@@ -206,6 +210,12 @@ impl Transport {
     /// The last address at which a copy of this node's data folder was started and refused.
     pub fn refused_copy(&self) -> watch::Receiver<Option<SocketAddr>> {
         self.shared.copy.subscribe()
+    }
+
+    /// Returns a [`MachineInput::Connected`] for each peer that has connected since the last call. That covers all frames in the inbox.
+    pub fn take_new_peers(&self) -> Vec<MachineInput> {
+        let peers = std::mem::take(&mut *self.shared.new_peers.lock().unwrap_or_else(PoisonError::into_inner));
+        peers.into_iter().map(|(peer, features)| MachineInput::Connected { peer, features }).collect()
     }
 
     /// Waits for new measurements of connections, and returns a [`MachineInput::Link`] for each peer. Cancel safe.
@@ -319,6 +329,10 @@ impl Transport {
         if !shared.filter.passes(to.key.as_ref()) {
             shared.counters.discarded(DiscardReason::Blocked, 1);
             return SendOutcome::Dropped;
+        }
+        // A ship seldom asks its seeds. Its dials of a former key at the same address must not cost it that chance.
+        if to.key.is_none() && shared.ship_links.ship_towards(None).is_some() {
+            shared.connection_table().end_backoffs(&to.addresses);
         }
         let route = shared.connection_table().route(to, channel, bytes, &shared.settings);
         let outcome = route.outcome();

@@ -2,6 +2,9 @@
 
 use hivemind_node::http::model::{CaStatus, Status};
 use hivemind_test_support::host::{Host, free_port};
+use serde_json::Value;
+
+use crate::backup_files::tool;
 
 #[test]
 fn clients_with_the_old_ca_certificate_stay_connected_until_it_is_retired() {
@@ -41,4 +44,33 @@ fn clients_with_the_old_ca_certificate_stay_connected_until_it_is_retired() {
     voter.hivemind(&["ca", "retire", "--now"]).success();
     assert!(ca_status().former.is_none());
     assert_eq!(voter.hivemind(&["ca"]).success(), second.current.certificate, "only the new CA certificate, without the cross-signed one");
+}
+
+#[test]
+fn a_ship_that_misses_two_rotations_is_named_and_returns_with_its_queue() {
+    let (voter, _daemon) = Host::first_voter();
+    tool(&voter, "stream create engine").success();
+    let token = || voter.create_token(&["--site", "aurora", "--grant", "write global/engine"]);
+    let ship = Host::new();
+    ship.join(&[&token(), "--site", "aurora", "--behind-nat"], "bridge").success();
+    ship.start_daemon().stop();
+
+    assert!(!tool(&voter, "ca rotate").stderr.contains("bridge"));
+    let rotated = || voter.poll(&["ca", "show"], |status: &CaStatus| status.issued_own_certificate);
+    rotated();
+    tool(&voter, "ca retire --now").success();
+    let second = tool(&voter, "ca rotate");
+    assert!(second.status == 0 && second.stderr.contains("bridge"), "{second:?}");
+    rotated();
+
+    let daemon = ship.start_daemon();
+    ship.hivemind_with_input(&["stream", "append", "--queue", "engine", "aurora.speed"], "80").success();
+    let is_locked_out = |listed: &Value| listed["problems"].as_array().unwrap().iter().any(|problem| problem["kind"] == "certificate");
+    voter.poll(&["problems"], is_locked_out);
+    daemon.stop();
+
+    ship.hivemind(&["join", &token()]).success();
+    let _daemon = ship.start_daemon();
+    voter.poll(&["stream", "show", "engine"], |stream: &Value| stream["records"] == 1);
+    voter.poll(&["problems"], |listed: &Value| !is_locked_out(listed));
 }

@@ -1,6 +1,7 @@
 //! A simulated node: its disk, its clocks, its faults, and the process that runs now.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,6 @@ use hivemind_core::settings::Settings;
 use hivemind_core::storage::RecoveredRaftLog;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
-use hivemind_core::wire::feature;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::site::{Location, SiteName};
 use hivemind_sections::internal::{RemoteServices, used_part};
@@ -61,8 +61,8 @@ pub struct SimNode {
     pub kind: NodeKind,
     /// The program that embeds the node. `None` for a daemon.
     pub program: Option<Program>,
-    /// Whether it lacks the feature of version 0.1.3.
-    pub is_former_release: bool,
+    /// A feature that its processes lack, because they run an earlier version.
+    pub missing_feature: Option<&'static str>,
     /// Key pair of the node.
     pub keys: Arc<SimKeys>,
     /// Address on which it listens for peers.
@@ -131,6 +131,8 @@ pub struct Process {
     pub machine: Machine,
     /// The number of its jobs whose end is scheduled.
     pub scheduled_jobs: usize,
+    /// The hosts of ships that have connected to it, each with the start of its process.
+    pub greeted_by: BTreeMap<Slot, Time>,
     /// Whether an attempt to open the logs of its regions again is scheduled.
     pub is_reopening_logs: bool,
     /// `None` if the machine works on its regions itself.
@@ -201,7 +203,7 @@ impl SimNode {
             name,
             kind,
             program: None,
-            is_former_release: false,
+            missing_feature: None,
             keys: Arc::new(SimKeys::new(seed, u64::from(slot.0))),
             address: peer_address(slot),
             is_behind_nat: false,
@@ -248,9 +250,7 @@ impl SimNode {
     /// Returns the shared settings with the location of this node.
     pub fn settings(&self, shared: &SharedStartup) -> Settings {
         let mut settings = shared.settings.clone();
-        if self.is_former_release {
-            settings.features.retain(|name| name.as_str() != feature::V0_1_3);
-        }
+        settings.features.retain(|name| Some(name.as_str()) != self.missing_feature);
         settings.set_location(self.site.clone().map(|site| Location::new(site, self.is_behind_nat)).as_ref());
         settings
     }
@@ -308,6 +308,7 @@ impl SimNode {
         self.process = Some(Box::new(Process {
             machine,
             scheduled_jobs: 0,
+            greeted_by: BTreeMap::new(),
             is_reopening_logs: false,
             workers,
             commands: None,

@@ -86,6 +86,11 @@ impl AdmissionState {
         self.policy
     }
 
+    /// Whether a key may join, or is revoked. A restore may have lost the enrollment of any other key.
+    pub(crate) fn has_decided_on(&self, key: &PublicKey) -> bool {
+        self.policy == AdmissionPolicy::Open || self.enrolled_keys.get(key).is_some() || self.revoked_keys.contains(key)
+    }
+
     pub(super) fn remove_expired_tokens(&mut self, now: Timestamp) {
         self.tokens = std::mem::take(&mut self.tokens).into_iter().filter(|(_, token)| token.expires > now).collect();
         let ephemeral = std::mem::take(&mut self.ephemeral.tokens);

@@ -6,3 +6,4 @@ mod out_of_scope_peers;
 pub(super) mod peer_table;
 mod receiver;
 mod sender;
+mod ship_gate;

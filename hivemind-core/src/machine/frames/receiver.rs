@@ -25,6 +25,9 @@ impl Machine {
         if let NodeMessage::Admission(AdmissionMessage::NewGeneration(recovery)) = frame.message {
             return self.handle_new_generation(peer, *recovery);
         }
+        if self.intercept_refused(peer, &frame) {
+            return Ok(());
+        }
         if let Err(reason) = check_cluster(self.identity.as_ref(), &frame)
             && !self.settings.has_bug(InjectedBug::AcceptedFormerGeneration)
         {

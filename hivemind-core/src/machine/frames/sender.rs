@@ -16,6 +16,9 @@ impl Machine {
         }
         let header = self.header();
         for Transmit { to, channel, message } in messages {
+            if self.is_withheld(&to, &message) {
+                continue;
+            }
             let to = match to {
                 Recipient::Key(key) => Some(Destination { key: Some(key), addresses: Vec::new() }),
                 Recipient::Peer { key, address } => Some(Destination { key: Some(key), addresses: vec![address] }),

@@ -5,6 +5,7 @@ mod comparison_problems;
 pub(super) mod completeness;
 pub(super) mod condition_monitor;
 pub(super) mod leader_heartbeat;
+mod missed_ca;
 pub(super) mod problem_monitor;
 mod problems;
 mod region_problems;

@@ -154,6 +154,10 @@ impl Machine {
             }
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
         }
+        if self.condition_monitor.condition().degraded {
+            found.extend(self.admission.refusal_finding());
+        }
+        found.extend(self.event_log.iter().flat_map(|log| self.refused_ships.findings(log.cluster_state())));
         found.extend_from_slice(&self.problems.driver_findings);
         found
     }

@@ -19,6 +19,7 @@ use crate::runs::OutputRequest;
 use crate::storage::RecoveredRaftLog;
 use crate::wire::access::PresentedSecret;
 use crate::wire::control_operation::ControlOperation;
+use crate::wire::feature::FeatureName;
 use crate::wire::host_config::Section;
 use crate::wire::recovery::{Recovery, SignedRecovery};
 use crate::wire::region::RegionName;
@@ -44,6 +45,18 @@ pub enum MachineInput {
         /// The time that the frame waited in this process. A node that reads its input late does not count the
         /// silence of others.
         queued_for: Duration,
+    },
+    /// A connection was opened. Report this before its first frame. Otherwise, a ship that the cluster refuses may stop.
+    Connected {
+        /// The proven key of the peer.
+        peer: PublicKey,
+        /// The features in the settings of its process.
+        features: BTreeSet<FeatureName>,
+    },
+    /// A host of a ship cannot connect, because it does not trust the CA of this node.
+    Distrusted {
+        /// The proven key of the host.
+        peer: PublicKey,
     },
     /// A connection was lost, or could not be made.
     Disconnected {

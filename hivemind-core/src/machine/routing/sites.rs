@@ -22,6 +22,7 @@ impl Machine {
         self.views.set_nearest_sites(self.sites.nearest_sites(log.cluster_state()));
         self.views.has_site_order = self.sites.has_site_order();
         self.views.set_home_voters(self.sites.home_voters(self.node()));
+        self.refused_ships.forget_old(self.node(), log.cluster_state(), self.now.time);
         self.views.set_revived(self.sites.revived());
         self.views.set_overdue_restarts(sites::overdue_restarts(log.cluster_state(), &context!(self)));
         self.adopt_reach();
@@ -54,6 +55,7 @@ impl Machine {
     /// A member has sent a frame, or an event shows that it is alive.
     pub(crate) fn record_site_contact(&mut self, node: NodeId) {
         if let Some(log) = &self.event_log {
+            self.refused_ships.on_contact(node, log.cluster_state());
             self.sites.record_contact(node, log.cluster_state(), &context!(self));
         }
     }

@@ -60,3 +60,23 @@ pub struct RetireAuthorityResult {
     /// The position at which it was retired. In a dry run, the position at which the request was checked.
     pub position: String,
 }
+
+/// The result of a change of the CAs, with the hosts that it may lock out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[schemars(rename = "{T}")]
+pub struct WithLockedOut<T> {
+    /// The fields that every version answers.
+    #[serde(flatten)]
+    pub item: T,
+    /// The hosts that may need a join token to return, because they were not heard since the CA was last replaced. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locked_out: Vec<String>,
+}
+
+impl<T> WithLockedOut<T> {
+    /// The result with these hosts.
+    pub fn new(item: T, locked_out: Vec<String>) -> Self {
+        WithLockedOut { item, locked_out }
+    }
+}

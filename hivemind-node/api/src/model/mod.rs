@@ -50,7 +50,7 @@ pub use actions::{
 };
 pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
 pub use backup::{BackupBody, BackupOptions};
-pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
+pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult, WithLockedOut};
 pub use comparison::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
 pub use configs::{
     Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, ListedInstance, Registration, SectionContent,

@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
+use hivemind_api::model::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult, WithLockedOut};
 use hivemind_api::text_table::table;
 use hivemind_core::printable::printable_lines;
 use hivemind_pki::certificate_pem;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
+use super::lock_out;
 use super::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::connection::lite;
@@ -30,13 +33,20 @@ pub enum CaSubcommand {
     Show,
     /// Create a new CA. The former one stays trusted until you retire it
     #[command(after_help = "Example:\n  hivemind ca rotate")]
-    Rotate,
+    Rotate {
+        /// Do not ask if absent hosts may be locked out
+        #[arg(long)]
+        yes: bool,
+    },
     /// Stop trusting the former CA after a rotation
     #[command(after_help = "Example:\n  hivemind ca retire")]
     Retire {
         /// Retire it within a day of the rotation. Use this if its key was stolen
         #[arg(long)]
         now: bool,
+        /// Do not ask if absent hosts may be locked out
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -73,8 +83,29 @@ pub(crate) async fn show(client: &ApiClient, printer: &Printer) -> Result<(), Cl
     Ok(())
 }
 
-pub(crate) async fn rotate(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let result: RotateAuthorityResult = client.post("/api/v1/ca/rotate", &serde_json::json!({})).await?;
+/// Sends a change, and names the hosts that it may lock out.
+async fn change<T: DeserializeOwned + Send>(
+    client: &ApiClient,
+    path: &str,
+    body: &impl Serialize,
+    yes: bool,
+    printer: &Printer,
+) -> Result<T, CliError> {
+    let effect = "these hosts were not heard since the previous change of the CA, so this one may lock them out until `hivemind join TOKEN` runs on each";
+    let asks_first = lock_out::asks_first(yes);
+    if asks_first {
+        let plan: WithLockedOut<T> = client.query(&format!("{path}?dry_run=true"), body).await?;
+        lock_out::ask(effect, &plan.locked_out.into_iter().collect(), printer)?;
+    }
+    let result: WithLockedOut<T> = client.post(path, body).await?;
+    if !asks_first {
+        lock_out::warn(effect, &result.locked_out.into_iter().collect(), printer);
+    }
+    Ok(result.item)
+}
+
+pub(crate) async fn rotate(client: &ApiClient, yes: bool, printer: &Printer) -> Result<(), CliError> {
+    let result: RotateAuthorityResult = change(client, "/api/v1/ca/rotate", &serde_json::json!({}), yes, printer).await?;
     let progress = printer.progress("waiting for the voters to copy the new CA key".to_owned());
     let deadline = Instant::now() + ACTIVATION_TIMEOUT;
     let mut is_active = Ok(false);
@@ -107,8 +138,8 @@ pub(crate) async fn rotate(client: &ApiClient, printer: &Printer) -> Result<(), 
     Ok(())
 }
 
-pub(crate) async fn retire(client: &ApiClient, now: bool, printer: &Printer) -> Result<(), CliError> {
-    let result: RetireAuthorityResult = client.post("/api/v1/ca/retire", &RetireBody { now }).await?;
+pub(crate) async fn retire(client: &ApiClient, now: bool, yes: bool, printer: &Printer) -> Result<(), CliError> {
+    let result: RetireAuthorityResult = change(client, "/api/v1/ca/retire", &RetireBody { now }, yes, printer).await?;
     printer.result(&result, |_| "the former CA is not trusted any more\n".to_owned())
 }
 

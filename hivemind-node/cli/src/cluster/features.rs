@@ -8,6 +8,7 @@ use hivemind_api::text_table::table;
 use hivemind_core::wire::feature::{self, FeatureName};
 use serde_json::json;
 
+use super::lock_out;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -25,7 +26,13 @@ pub enum FeaturesSubcommand {
     /// The cluster does this by itself when all hosts have supported the feature for a day. Afterwards, no host can go back to an older
     /// version.
     #[command(after_help = "Example:\n  hivemind features enable --all\n  hivemind features enable NAME")]
-    Enable(FeatureChoice),
+    Enable {
+        #[command(flatten)]
+        choice: FeatureChoice,
+        /// Do not ask if absent hosts may be locked out
+        #[arg(long)]
+        yes: bool,
+    },
     /// Keep the cluster from enabling features, so that hosts can still go back to an older version
     ///
     /// Run it when the first host has the new version. A hold does not cover the features of later versions.
@@ -75,12 +82,35 @@ impl Action {
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &FeaturesSubcommand, printer: &Printer) -> Result<(), CliError> {
-    let (action, choice) = match subcommand {
-        FeaturesSubcommand::List => return list(client, printer).await,
-        FeaturesSubcommand::Enable(choice) => (Action::Enable, choice),
-        FeaturesSubcommand::Hold(choice) => (Action::Hold, choice),
-        FeaturesSubcommand::Release(choice) => (Action::Release, choice),
-    };
+    match subcommand {
+        FeaturesSubcommand::List => list(client, printer).await,
+        FeaturesSubcommand::Enable { choice, yes } => enable(client, choice, *yes, printer).await,
+        FeaturesSubcommand::Hold(choice) => change(client, Action::Hold, choice, printer).await,
+        FeaturesSubcommand::Release(choice) => change(client, Action::Release, choice, printer).await,
+    }
+}
+
+/// Names all absent hosts, because each may have gone back to an older version since it last named its features.
+async fn enable(client: &ApiClient, choice: &FeatureChoice, yes: bool, printer: &Printer) -> Result<(), CliError> {
+    let effect = "this locks out each of these absent hosts for as long as it has an older version";
+    let asks_first = lock_out::asks_first(yes);
+    if asks_first && would_enable(client, choice).await? {
+        lock_out::ask(effect, &lock_out::absent_hosts(client).await?, printer)?;
+    }
+    change(client, Action::Enable, choice, printer).await?;
+    if !asks_first {
+        lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
+    }
+    Ok(())
+}
+
+async fn would_enable(client: &ApiClient, choice: &FeatureChoice) -> Result<bool, CliError> {
+    let mut pending = client.get::<FeatureStates>(FEATURES).await?.features;
+    pending.retain(|state| !state.feature.enabled && choice.name.as_ref().is_none_or(|name| name.as_str() == state.feature.name));
+    Ok(!pending.is_empty() && pending.iter().all(|state| !state.held && state.feature.unsupported_by.is_empty()))
+}
+
+async fn change(client: &ApiClient, action: Action, choice: &FeatureChoice, printer: &Printer) -> Result<(), CliError> {
     match &choice.name {
         Some(name) => change_one(client, action, name.as_str(), printer).await,
         None => change_all(client, action, printer).await,

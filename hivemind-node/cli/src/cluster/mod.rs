@@ -14,6 +14,7 @@ mod host_versions;
 pub(crate) mod id_prefix;
 pub(crate) mod leaders;
 mod leftovers;
+pub(crate) mod lock_out;
 pub(crate) mod members;
 pub(crate) mod problems;
 pub(crate) mod role_list;

@@ -10,6 +10,7 @@ use hivemind_runtime::{RecoveryKey, RecoveryStatement};
 use serde::Serialize;
 
 use super::region_copies::describe_plans;
+use crate::cluster::lock_out;
 use crate::cluster::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -19,6 +20,7 @@ use crate::terminal::printer::Printer;
 const PATH: &str = "/api/v1/recovery";
 const NO_COPY_OF_GLOBAL: &str = "this host has no copy of the region global, so its keys, streams and registry would be empty. Start a former voter, \
     or continue with a backup: see `hivemind restore --help`. To continue without these records, pass --empty-global";
+pub(super) const SHIPS_WITHOUT_KEY: &str = "without the recovery key, these hosts of ships are locked out until a command runs on each";
 
 /// Arguments of `hivemind recover`.
 #[derive(Clone, Debug, Args)]
@@ -85,6 +87,9 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
     if statement.0.recovery.kept_until.keys().any(|group| group.is_state_machine()) {
         printer.note("Each state machine that this plan does not name continues with the copy of this host.");
     }
+    if args.without_key {
+        lock_out::warn_if_known(SHIPS_WITHOUT_KEY, lock_out::hosts_aboard(client).await, printer);
+    }
     confirm(args.yes, printer)?;
     let key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     let statement = match &key {
@@ -116,6 +121,8 @@ struct NewRecoveryKey {
 }
 
 pub(crate) async fn replace_key(client: &ApiClient, yes: bool, printer: &Printer) -> Result<(), CliError> {
+    let effect = "until these absent hosts have returned, a recovery with the new key locks them out";
+    lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
     // The name of the command suggests that it only shows the key.
     confirm_at_terminal(yes, "this creates a new recovery key. Your stored key is then not valid any more", printer)?;
     let key = RecoveryKey::generate().map_err(CliError::refused)?;

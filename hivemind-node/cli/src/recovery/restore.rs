@@ -26,7 +26,9 @@ use serde::Serialize;
 use super::backup_encryption::DecryptionArgs;
 use super::backup_reader::{CheckedBackup, Records, read_backup, unusable};
 use super::lost_hosts::{Rejoin, replace_hosts};
+use super::recover::SHIPS_WITHOUT_KEY;
 use super::region_copies::describe_plans;
+use crate::cluster::lock_out;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::setup::new_node::NewNode;
@@ -141,6 +143,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
              newer than the backup. To test a backup, run `hivemind backup verify FILE`."
         }
     ));
+    warn_of_ships(&state, args, printer);
     confirm(args.yes, printer)?;
     let recovery_key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     if let Some(key) = &recovery_key {
@@ -213,6 +216,20 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     };
     printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
     new_node.start(args.node.foreground, printer).await
+}
+
+/// Nothing ashore can ask a ship whether it runs, or tell it a new address.
+fn warn_of_ships(state: &ClusterState, args: &RestoreArgs, printer: &Printer) {
+    let aboard = state.members().values().filter(|member| member.is_aboard()).map(|member| member.name.to_string());
+    let effect = if args.all_hosts_lost {
+        "these hosts of ships may only be away, and are evicted too"
+    } else if args.without_key {
+        SHIPS_WITHOUT_KEY
+    } else {
+        "a ship finds this host only through its seeds, or through a member ashore that it knows. If none is left, use the address of a former \
+         voter, or point the DNS name in `seeds` here. Otherwise, these hosts are locked out"
+    };
+    lock_out::warn(effect, &aboard.collect(), printer);
 }
 
 /// By default, the new voter does what the host that it replaces has done, or else the voter that has created the backup.

@@ -128,12 +128,13 @@ fn with_site_of_token(args: &NewNodeArgs, token: &JoinToken, sources: &SettingsS
 
 /// Prepares the data folder, and returns the result of the enrollment.
 async fn ask_for_admission(new_node: &NewNode, token: &JoinToken, printer: &Printer) -> Result<Result<(), EnrollError>, CliError> {
-    let NodeSettings { name, data_dir, .. } = new_node.settings();
+    let NodeSettings { name, data_dir, behind_nat, .. } = new_node.settings();
+    let is_aboard = *behind_nat && (new_node.site().is_some() || token.site().is_some());
     let ask = async || {
         if DataFolderSetup::discard_unfinished(data_dir).map_err(CliError::refused)? {
             printer.note(&format!("deleted the data of an interrupted `hivemind init` from {}", data_dir.display()));
         }
-        check_data_folder(data_dir, name)?;
+        check_data_folder(data_dir, name, is_aboard)?;
         Ok(enroll_host(new_node.settings(), token, printer).await)
     };
     new_node.run_as_daemon_user(ask).await
@@ -160,10 +161,12 @@ async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Print
 
 /// Checks that the data folder does not belong to another member. A host that was admitted but never started may enroll again, and so may
 /// a member of the same name that lost its certificate, or that a restored cluster may not know. It keeps its key, and its copies of regions.
-fn check_data_folder(data_dir: &Path, name: &NodeName) -> Result<(), CliError> {
+/// A host of a ship may always do so, because its data folder does not show that the shore refuses it.
+fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Result<(), CliError> {
     match hivemind_storage::read_identity(data_dir).map_err(CliError::refused)? {
         Some((Some(identity), _))
-            if identity.name == *name && (!has_certificate(data_dir) || is_ephemeral(data_dir) || may_be_forgotten(&identity)) =>
+            if identity.name == *name
+                && (is_aboard || !has_certificate(data_dir) || is_ephemeral(data_dir) || may_be_forgotten(&identity)) =>
         {
             Ok(())
         }

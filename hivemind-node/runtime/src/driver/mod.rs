@@ -437,6 +437,9 @@ impl DriverTask {
         let mut now = self.clock.now();
         self.errand_budget.renew(self.batch.len(), self.clock.instant(now.time));
         self.machine.handle_input(MachineInput::TasksFinished, now);
+        for connected in self.transport.take_new_peers() {
+            self.machine.handle_input(connected, now);
+        }
         if let Some(section) = self.route_ages.completed_section(&self.machine, now) {
             let (response, _unread) = oneshot::channel();
             // First, so that it replaces no newer routes.

@@ -20,6 +20,7 @@ use rustls::pki_types::CertificateDer;
 use tokio::time::Instant;
 
 use super::certificate_addresses::{certificate_addresses, missing_addresses};
+use super::distrust::{self, FailedHandshakes, distrusted_server};
 use super::enrollment_client::voter_addresses;
 use super::error::EnrollError;
 use super::trusted_roots::{ca_certificate, is_issued_by, updated_roots};
@@ -31,6 +32,10 @@ use crate::seeds::{Seed, resolve_all};
 
 const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).with_jitter(100, 200);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
+/// A ship without a leader waits this long after the shore has refused it. Each attempt costs tens of kilobytes.
+const REFUSED_DELAY: Duration = Duration::from_mins(15);
+const DISTRUST_PROBLEM: &str = "this host does not trust the CA of the voters, because it has missed two rotations or a restore; stop its daemon, \
+    and run `hivemind join TOKEN` with a new token. Keep its data folder, which has its queued events";
 
 /// Interval of the checks for a changed wall clock, and for a missed CA rotation.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -188,6 +193,8 @@ impl CertificateRenewal {
         // Whether the last attempt has failed on a ship without a link. The link may return for less than the delay of a retry.
         let mut awaits_link = false;
         let mut missed_rotation = MissedRotationDetector::default();
+        let mut paused_until = started;
+        let mut failed_handshakes = FailedHandshakes::default();
         // A certificate of an older version is replaced early, but only once: the issuer may have gone back to that version.
         let mut may_upgrade = true;
         loop {
@@ -203,6 +210,7 @@ impl CertificateRenewal {
                     {
                         self.trust_new_ca(ca_certificate(new_ca));
                         missed_rotation = MissedRotationDetector::default();
+                        paused_until = started;
                     }
                 }
                 Some(view) = self.handle.wait_for_view(|view| cas_of(view) != known_cas) => {
@@ -222,9 +230,15 @@ impl CertificateRenewal {
             }
             let refused = self.transport.stats().refused.get(&ConnectionRefusal::OtherCa).copied().unwrap_or_default();
             let missed_rotation = missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
+            let problem = self.handle.view().and_then(|view| failed_handshakes.problem(refused, &view, Instant::now()));
+            self.handle.set_problems_of("handshakes", ProblemKind::Certificate, problem);
             if awaits_link && self.has_quorum() {
                 awaits_link = false;
                 schedule.due_at = Instant::now();
+            }
+            if awaits_link && Instant::now() < paused_until {
+                schedule.due_at = paused_until;
+                continue;
             }
             if !schedule.is_due(Instant::now(), SystemTime::now()) && !missed_rotation {
                 continue;
@@ -245,7 +259,14 @@ impl CertificateRenewal {
                 Err(error) => {
                     tracing::warn!(node = %self.name, "cannot renew the certificate: {error}");
                     awaits_link = !self.has_quorum() && self.handle.view().is_some_and(|view| view.cluster_state.is_aboard(view.node));
-                    if self.identity.validity().is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now())) {
+                    let distrusted = if awaits_link { distrusted_server(&error) } else { None };
+                    if distrusted.is_some() || matches!(error, EnrollError::Refused(_)) {
+                        paused_until = Instant::now() + REFUSED_DELAY;
+                    }
+                    if let Some(address) = distrusted {
+                        distrust::report(&self.identity, address).await;
+                        self.handle.set_problem(ProblemKind::Certificate, Some(DISTRUST_PROBLEM.to_owned()));
+                    } else if self.identity.validity().is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now())) {
                         self.handle
                             .set_problem(ProblemKind::Certificate, Some(format!("cannot renew the certificate of this host: {error}")));
                     }

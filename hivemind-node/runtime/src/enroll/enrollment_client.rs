@@ -49,6 +49,8 @@ pub(super) enum ExpectedCa {
     Fingerprint(Fingerprint),
     /// One of these CAs must have issued the server's certificate.
     Roots(Vec<CertificateDer<'static>>),
+    /// Any CA that the server sends. This proves nothing about the server.
+    Any,
 }
 
 impl ExpectedCa {
@@ -61,6 +63,7 @@ impl ExpectedCa {
                 Some(vec![ca.clone().into_owned()])
             }
             ExpectedCa::Roots(roots) => Some(roots.clone()),
+            ExpectedCa::Any => Some(intermediates.iter().map(|root| root.clone().into_owned()).collect()),
         }
     }
 }
@@ -237,6 +240,11 @@ impl EnrollmentClient {
     /// Sends a request to one member. `None` if it does not answer, or is not a member of the cluster.
     pub(super) async fn ask(&self, address: SocketAddr, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
         self.request_from(address, CONNECT_TIMEOUT, |_| request.clone()).await.ok().map(|(response, _)| response)
+    }
+
+    /// Sends a request to one server, and ignores the result.
+    pub(super) async fn tell(&self, address: SocketAddr, create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest) {
+        let _result = self.request_from(address, CONNECT_TIMEOUT, create_request).await;
     }
 
     /// Connects to the member with this key. `None` if it does not answer.

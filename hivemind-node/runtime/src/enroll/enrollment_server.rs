@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::{GroupId, NodeName, PublicKey};
-use hivemind_core::machine::HostCopies;
+use hivemind_core::keys::Keys as _;
+use hivemind_core::machine::{HostCopies, MachineInput};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::command::{Outcome, Refusal};
@@ -23,6 +24,7 @@ use tokio::time::{Instant, timeout};
 
 use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::{is_clock_ahead, is_clock_behind};
+use super::distrust;
 use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::file_sharing::share_files;
@@ -163,6 +165,11 @@ impl EnrollmentServer {
                 EnrollmentResponse::DetailedCopies(own, details)
             }
             EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::RunFile(_) | EnrollmentRequest::Tunnel => {
+            EnrollmentResponse::RetryLater }
+            EnrollmentRequest::Distrust { key, signature } => {
+                if channel_binding(connection).is_some_and(|channel| self.keys.verify(&key, &distrust::digest(&channel), &signature)) {
+                    self.handle.send_input(MachineInput::Distrusted { peer: key }).await;
+                }
                 EnrollmentResponse::RetryLater
             }
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {

@@ -10,6 +10,7 @@ mod ca_key_sync;
 mod certificate_addresses;
 mod certificate_file;
 mod certificate_renewal;
+mod distrust;
 mod enrollment_client;
 mod enrollment_limiter;
 mod enrollment_server;
@@ -162,9 +163,17 @@ pub async fn enroll(
         hivemind_storage::refuse_newer_data(&data_folder)?;
         Storage::open(&data_folder, &new_key)
     };
-    let (storage, _, key) = tokio::task::spawn_blocking(open).await.expect("opening a folder neither panics nor is aborted")?;
+    let (storage, recovered, key) = tokio::task::spawn_blocking(open).await.expect("opening a folder neither panics nor is aborted")?;
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
+    // The node could not start with this certificate, and may still work with the one that it has.
+    let is_foreign = recovered.identity.is_some_and(|stored| Some(stored.cluster) != identity.cluster());
+    if is_foreign
+        && has_certificate(folder)
+        && let Some(&address) = first_voters.addresses.first()
+    {
+        return Err(EnrollError::OtherCa { address });
+    }
     first_voters.save(folder)?;
     save_ephemeral(folder, token.is_ephemeral())?;
     save_token_site(folder, token.site())?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::RegionCopy;
 use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
+use hivemind_core::keys::Signature;
 use hivemind_core::machine::{CopyInfo, HostCopies};
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::codec;
@@ -70,6 +71,8 @@ pub(super) enum EnrollmentRequest {
     DetailedCopies { known: Vec<RegionName> },
     /// Send a piece of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and has a response of its own.
     RunFile(PieceRequest),
+    /// Note that the host with this key does not trust the CA of the server.
+    Distrust { key: PublicKey, signature: Signature },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -204,6 +207,7 @@ mod tests {
             .with_added_variant("EnrollmentRequest::DetailedCopies", "it needs the feature v0-1-3")
             .with_added_variant("EnrollmentResponse::DetailedCopies", "it answers only that request")
             .with_added_variant("EnrollmentRequest::RunFile", "it needs the feature v0-1-3")
+            .with_added_variant("EnrollmentRequest::Distrust", "an older node closes the connection")
             .assert_unchanged();
     }
 }

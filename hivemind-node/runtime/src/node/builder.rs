@@ -455,7 +455,7 @@ impl NodeBuilder {
         let advertised = advertised
             .or_else(|| (self.is_behind_nat || is_aboard).then(AdvertisedAddresses::default))
             .ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
-        let features = self.settings.features.iter().filter(|feature| !feature.declares_location()).cloned().collect();
+        let features = self.settings.features.clone();
         let transport_settings = TransportSettings { features, ..self.transport_settings };
         let (transport, incoming) = {
             let _entered = self.protocol_runtime.as_ref().map(Handle::enter);

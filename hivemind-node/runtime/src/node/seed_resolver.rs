@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
-use hivemind_core::machine::Phase;
+use hivemind_core::machine::{Phase, Status};
 use hivemind_supervisor::Backoff;
 
 use crate::handle::NodeHandle;
@@ -48,7 +48,7 @@ impl SeedResolver {
         loop {
             if !self.is_searching() {
                 intervals.reset();
-                if self.handle.wait_for_status(|status| is_searching_phase(status.machine.phase)).await.is_none() {
+                if self.handle.wait_for_status(|status| needs_seeds(&status.machine)).await.is_none() {
                     return;
                 }
             }
@@ -58,7 +58,7 @@ impl SeedResolver {
     }
 
     fn is_searching(&self) -> bool {
-        is_searching_phase(self.handle.status().machine.phase)
+        needs_seeds(&self.handle.status().machine)
     }
 
     /// Resolves all names concurrently. Reports each change immediately, so that a slow name does not delay the others.
@@ -82,7 +82,7 @@ impl SeedResolver {
                         self.report_addresses().await;
                     }
                 }
-                // A member does not need seeds, so it does not log failures. Keep the old addresses, since they may still be valid.
+                // A member may only lack its link, so it does not log failures. Keep the old addresses, since they may still be valid.
                 Err(error) if is_searching_phase(self.handle.status().machine.phase) && !resolved.has_failed => {
                     resolved.has_failed = true;
                     tracing::warn!(
@@ -104,6 +104,11 @@ impl SeedResolver {
         }
         self.handle.set_seeds(addresses).await;
     }
+}
+
+/// A member without a leader needs them too: the cluster may have been restored at another address.
+fn needs_seeds(status: &Status) -> bool {
+    is_searching_phase(status.phase) || status.condition.degraded
 }
 
 fn is_searching_phase(phase: Phase) -> bool {

@@ -1,7 +1,9 @@
 //! Handles requests about the cluster's certificate authority (CA).
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
+use hivemind_api::model::{
+    ActionOutcome, ApiErrorKind, CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult, WithLockedOut,
+};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_pki::certificate_pem;
@@ -20,9 +22,9 @@ use crate::request_context::RequestContext;
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<CaStatus>("/api/v1/ca", "getCa", "The cluster's certificate authority (CA)")
         .handled_by(|request| Box::pin(ca_status(request))),
-    Operation::voter_change::<RotateAuthorityResult>("/api/v1/ca/rotate", "rotateCa", "Replace the CA with a new one")
+    Operation::voter_change::<WithLockedOut<RotateAuthorityResult>>("/api/v1/ca/rotate", "rotateCa", "Replace the CA with a new one")
         .handled_by(|request| Box::pin(rotate_ca(request))),
-    Operation::voter_change::<RetireAuthorityResult>("/api/v1/ca/retire", "retireFormerCa", "Stop trusting the former CA")
+    Operation::voter_change::<WithLockedOut<RetireAuthorityResult>>("/api/v1/ca/retire", "retireFormerCa", "Stop trusting the former CA")
         .optional_json::<RetireBody>()
         .handled_by(|request| Box::pin(retire_former_ca(request))),
 ];
@@ -56,7 +58,20 @@ fn describe(authority: &CertificateDer<'static>) -> CaCertificate {
     CaCertificate { fingerprint: fingerprint(authority), certificate: certificate_pem(authority) }
 }
 
+async fn hosts_without_current_ca(request: &RequestContext) -> Result<Vec<String>, ApiError> {
+    let names = request.app.handle.query(|machine| machine.hosts_without_current_ca()).await;
+    let names = names.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, error.to_string()))?;
+    Ok(names.iter().map(ToString::to_string).collect())
+}
+
+/// Whether a restore has created the current CA. The former one has not signed it, so absent hosts need their old certificates to learn of it.
+fn is_ca_from_restore(view: &View) -> bool {
+    let state = &view.cluster_state;
+    state.recovery().is_some_and(|signed| signed.recovery.new_ca.as_ref() == state.trusted_cas().current())
+}
+
 async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
+    let locked_out = hosts_without_current_ca(request).await?;
     if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         request.app.handle.current_ca_for_rotation().map_err(|error| rotation_error(request, &error))?;
@@ -65,7 +80,7 @@ async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
             outcome: ActionOutcome::DryRun,
             position: view.cluster_state.position().to_string(),
         };
-        return request.respond(&view, &body);
+        return request.respond(&view, &WithLockedOut::new(body, locked_out));
     }
     let (fingerprint, position) = timeout_at(request.deadline, request.app.handle.rotate_ca())
         .await
@@ -77,7 +92,7 @@ async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
         outcome: ActionOutcome::Committed,
         position: position.to_string(),
     };
-    request.respond(&*request.view_after_change()?, &body)
+    request.respond(&*request.view_after_change()?, &WithLockedOut::new(body, locked_out))
 }
 
 fn rotation_error(request: &RequestContext, error: &CaRotationError) -> ApiError {
@@ -92,19 +107,20 @@ fn rotation_error(request: &RequestContext, error: &CaRotationError) -> ApiError
 
 async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RetireBody = request.body()?;
+    let locked_out = if is_ca_from_restore(&*request.view()?) { hosts_without_current_ca(request).await? } else { Vec::new() };
     if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         if view.cluster_state.trusted_cas().former().is_none() {
             return Err(refusal_error(request, &Refusal::NoFormerCa));
         }
         let body = RetireAuthorityResult { outcome: ActionOutcome::DryRun, position: view.cluster_state.position().to_string() };
-        return request.respond(&view, &body);
+        return request.respond(&view, &WithLockedOut::new(body, locked_out));
     }
     match timeout_at(request.deadline, request.app.handle.retire_former_ca(body.now)).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(%position, "retired the former CA over HTTP");
             let body = RetireAuthorityResult { outcome: ActionOutcome::Committed, position: position.to_string() };
-            request.respond(&*request.view_after_change()?, &body)
+            request.respond(&*request.view_after_change()?, &WithLockedOut::new(body, locked_out))
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => Err(outcome_unknown()),

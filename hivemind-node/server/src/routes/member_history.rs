@@ -24,8 +24,8 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
 async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {
     let name_or_id = request.path_parameter(0);
     let view = request.view()?;
-    let member = NodeName::new(name_or_id).ok().and_then(|name| view.cluster_state.member_by_name(&name));
-    let member = member.or_else(|| view.cluster_state.members().values().find(|member| member.node.to_string() == name_or_id));
+    let member = NodeName::new(name_or_id).ok().and_then(|name| view.member_by_name(&name));
+    let member = member.or_else(|| view.members().find(|member| member.node.to_string() == name_or_id));
     let name = member.map_or(name_or_id, |member| member.name.as_str());
     let history = request.app.history.of_member(name);
     let is_down = NodeName::new(name).is_ok_and(|name| view.cluster_state.absent_hosts().contains_key(&name));

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use hivemind_core::problem::ProblemKind;
 use hivemind_core::settings::Settings;
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::site::SiteName;
 
 use super::{Scenario, ScenarioRun, node_name};
@@ -30,14 +33,24 @@ const WRITE_BACK: Duration = Duration::from_secs(35);
 const DEFAULT_VOYAGE: Duration = Duration::from_hours(1);
 /// The number of changes aboard during a voyage: one a day, if it takes 30 days.
 const LEGS: u32 = 30;
+/// The feature of a later version. A new cluster does not enable it.
+const NEXT_FEATURE: &str = "next";
 
-/// A data centre has several neighborhoods. During a voyage, the events that the ship lacks are dropped, and idle timers are slower.
+fn next_feature() -> FeatureName {
+    FeatureName::new(NEXT_FEATURE).expect("the constant is valid")
+}
+
+/// A data centre has several neighborhoods. During a voyage, the events that the ship lacks are dropped. In long scenarios, idle
+/// timers within a site are slower.
 pub(super) fn settings(scenario: Scenario) -> Settings {
     let mut settings = Settings::default();
     settings.control.neighborhoods.max_members = 8;
     settings.control.neighborhoods.min_members = 2;
     if scenario == Scenario::Voyage {
+        settings.features.insert(next_feature());
         settings.control.compact_after_events = 20;
+    }
+    if scenario != Scenario::Sites {
         settings.raft.tick *= 4;
         settings.membership.probe_period *= 4;
         settings.membership.gossip_period *= 10;
@@ -50,6 +63,13 @@ pub(super) fn settings(scenario: Scenario) -> Settings {
 struct ServedSite {
     server: Slot,
     hosts: Vec<Slot>,
+}
+
+impl ServedSite {
+    fn resolves(&self, host: Slot, world: &World) -> bool {
+        let zone = world.node(self.server).process.as_ref().and_then(|process| process.zone.as_ref());
+        zone.is_some_and(|zone| roles::resolves(zone, &world.node(host).name))
+    }
 }
 
 impl ScenarioRun<'_> {
@@ -97,6 +117,9 @@ impl ScenarioRun<'_> {
             }
             let chosen: Vec<ServedSite> = served.iter().flat_map(|sites| self.rng.sample(sites, 1)).collect();
             for site in &chosen {
+                if rounds % 2 == 1 {
+                    self.return_after_cut(site)?;
+                }
                 self.world.cut_site_of(site.server, true);
                 self.change_while_cut_off(site, rounds)?;
             }
@@ -117,6 +140,7 @@ impl ScenarioRun<'_> {
         let ship = self.served_sites(true).remove(0);
         let ashore = self.served_sites(false)[0].hosts[0];
         let id = self.world.node(ship.server).id();
+        self.refuse_for_version(&ship)?;
         self.world.cut_site_of(ship.server, true);
         for leg in 1..=LEGS {
             self.change_while_cut_off(&ship, leg)?;
@@ -131,6 +155,45 @@ impl ScenarioRun<'_> {
         self.world.cut_site_of(ship.server, false);
         self.wait_until_healthy()?;
         self.expect_at(ship.server, "keep its id", |world| world.node(ship.server).id() == id)
+    }
+
+    /// A host fails while its site has the link, and returns when the site is cut off.
+    fn return_after_cut(&mut self, site: &ServedSite) -> Result<(), Violation> {
+        let host = self.rng.sample(&site.hosts, 1)[0];
+        self.world.kill_with_intact_spare(host);
+        self.run_for(LOCAL_LIMIT)?;
+        self.world.cut_site_of(site.server, true);
+        self.world.start(host)?;
+        self.expect_at(site.server, "serve a host that was down at the cut", |world| site.resolves(host, world))?;
+        self.run_for(LOCAL_LIMIT)
+    }
+
+    /// A ship goes back to an older version while it is away, and the shore enables a feature. The ship must work until it is upgraded.
+    fn refuse_for_version(&mut self, ship: &ServedSite) -> Result<(), Violation> {
+        let voters = self.voters();
+        self.world.cut_site_of(ship.server, true);
+        self.restart_without(ship, Some(NEXT_FEATURE))?;
+        self.world.propose(voters[0], ControlOperation::EnableFeature { feature: next_feature() })?;
+        self.run_for(LOCAL_LIMIT)?;
+        self.world.cut_site_of(ship.server, false);
+        self.run_for(ROUND)?;
+        self.expect_at(ship.server, "work while it was refused", |world| ship.resolves(ship.hosts[0], world))?;
+        self.change_while_cut_off(ship, 0)?;
+        self.expect_at(ship.server, "become a problem ashore", |world| {
+            let running = voters.iter().filter_map(|voter| world.node(*voter).process.as_ref());
+            running.flat_map(|process| process.machine.status().problems).any(|problem| problem.finding.kind == ProblemKind::NotAdmitted)
+        })?;
+        self.restart_without(ship, None)?;
+        self.run_for(ROUND)
+    }
+
+    fn restart_without(&mut self, site: &ServedSite, feature: Option<&'static str>) -> Result<(), Violation> {
+        for &slot in site.hosts.iter().chain([&site.server]) {
+            self.world.kill_with_intact_spare(slot);
+            self.world.set_missing_feature(slot, feature);
+            self.world.start(slot)?;
+        }
+        Ok(())
     }
 
     /// A site that loses its link and its power sooner after a join does not know the new host.
@@ -149,10 +212,7 @@ impl ScenarioRun<'_> {
     fn change_while_cut_off(&mut self, site: &ServedSite, round: u32) -> Result<(), Violation> {
         let host = self.rng.sample(&site.hosts, 1)[0];
         let name = self.world.node(host).name.clone();
-        let resolves = |world: &World| {
-            let zone = world.node(site.server).process.as_ref().and_then(|process| process.zone.as_ref());
-            zone.is_some_and(|zone| roles::resolves(zone, &name))
-        };
+        let resolves = |world: &World| site.resolves(host, world);
         let crashed_at = self.world.now();
         self.world.kill_with_intact_spare(host);
         self.expect_at(site.server, "leave a crashed host out", |world| !resolves(world))?;

@@ -134,6 +134,7 @@ impl World {
     }
 
     fn receive_frame(&mut self, slot: Slot, from: Slot, channel: Channel, mut bytes: Bytes, waited: Duration) -> Result<(), Violation> {
+        self.greet(slot, from);
         let sender = &self.nodes[from.index()];
         let (peer, source) = (sender.key(), sender.address);
         let mut fenced = None;

@@ -22,7 +22,7 @@ impl World {
 
     /// Chooses whether a node lacks the feature of version 0.1.3, from its next start on.
     pub fn set_former_release(&mut self, slot: Slot, is_former_release: bool) {
-        self.nodes[slot.index()].is_former_release = is_former_release;
+        self.set_missing_feature(slot, is_former_release.then_some(hivemind_core::wire::feature::V0_1_3));
     }
 
     /// Lets the faults and checkers of the region apply to the current Raft group of the state machine. Call this regularly.

@@ -1,5 +1,6 @@
 //! Puts nodes in sites and behind NAT, and cuts the links of sites.
 
+use hivemind_core::machine::MachineInput;
 use hivemind_core::wire::site::SiteName;
 use hivemind_sections::internal::RemoteServices;
 
@@ -30,6 +31,21 @@ impl World {
     /// Limits a node aboard to some services of other sites, from its next start on.
     pub fn set_remote_services(&mut self, slot: Slot, services: RemoteServices) {
         self.nodes[slot.index()].remote_services = services;
+    }
+
+    /// Gives a node the hello of a host behind NAT, once for each process. The input has no effects.
+    pub(super) fn greet(&mut self, slot: Slot, from: Slot) {
+        let Ok([node, sender]) = self.nodes.get_disjoint_mut([slot.index(), from.index()]) else { return };
+        let (Some(process), Some(sending)) = (&mut node.process, &sender.process) else { return };
+        if sender.is_behind_nat && process.greeted_by.insert(from, sending.started_at) != Some(sending.started_at) {
+            let features = sending.machine.settings().features.clone();
+            process.machine.handle_input(MachineInput::Connected { peer: sender.key(), features }, node.clock.read(self.now));
+        }
+    }
+
+    /// Decides whether the next process of a node lacks a feature of the shared settings.
+    pub fn set_missing_feature(&mut self, slot: Slot, feature: Option<&'static str>) {
+        self.nodes[slot.index()].missing_feature = feature;
     }
 
     /// Cuts or repairs the link of the site in which a node is.

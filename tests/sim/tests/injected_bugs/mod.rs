@@ -296,6 +296,12 @@ fn an_ephemeral_host_that_is_forgotten_early_or_inherits_a_run_is_found() {
 }
 
 #[test]
+fn a_site_that_ignores_a_revived_host_or_stops_when_it_is_refused_is_found() {
+    assert_found_in(Scenario::Sites, InjectedBug::RevivedHostIgnored, &[Invariant::L1]);
+    assert_found_in(Scenario::Voyage, InjectedBug::RefusedShipInformed, &[Invariant::L1]);
+}
+
+#[test]
 fn a_site_that_hides_its_own_hosts_when_its_link_returns_is_found() {
     assert_found_in(Scenario::Sites, InjectedBug::CutOffSiteHidesItself, &[Invariant::S17]);
 }

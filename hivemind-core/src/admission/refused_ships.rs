@@ -1,0 +1,258 @@
+//! Keeps from the hosts of a ship what would stop them, and reports why they cannot return.
+//!
+//! A node stops if it learns of a feature that it lacks, or follows a generation that has not admitted it. Nobody is aboard to repair that.
+//! So the other members drop the frames of such a host, which then works as if it were cut off. This needs no help from the host, so it
+//! also protects older versions. An evicted host is never refused here: it must learn of its eviction.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::bounded_map::BoundedMap;
+use crate::cluster_state::ClusterState;
+use crate::context::{Context, Recipient};
+use crate::control_outcome::ControlRefusal;
+use crate::frame::Channel;
+use crate::ids::{NodeId, PublicKey};
+use crate::injected_bug::InjectedBug;
+use crate::message::AdmissionMessage;
+use crate::node_message::{NodeFrame, NodeMessage};
+use crate::problem::{Finding, ProblemKind};
+use crate::settings::Settings;
+use crate::time::Time;
+use crate::wire::feature::{FeatureName, MAX_LACKING, V0_1_3};
+use crate::wire::site::Location;
+
+/// The maximum number of peers in each table.
+const MAX_PEERS: usize = 16_384;
+/// The minimum time between two notices to a refused host.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(20);
+/// A refusal is a problem for at least this time. By then, the voters have marked a member as cut off.
+const MIN_LIFETIME: Duration = Duration::from_secs(130);
+/// A voter remembers a host that is not admitted for this time, because its link may be down for most of the day.
+const FORGOTTEN_LIFETIME: Duration = Duration::from_hours(24);
+/// A host follows a signed recovery within this time.
+const FOLLOW_TIME: Duration = Duration::from_secs(30);
+/// The maximum number of hosts that a problem names.
+const MAX_NAMED: usize = 3;
+
+/// What a peer has said about its process when it connected.
+#[derive(Clone, Debug)]
+struct Hello {
+    /// `None` ashore. Version 0.1.2 does not name its site.
+    ship: Option<String>,
+    /// The features of this node that it lacks.
+    lacking: Vec<FeatureName>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Cause {
+    /// It lacks an enabled feature.
+    Version,
+    /// It joined after the state from which the cluster was restored.
+    Forgotten,
+    /// It stays in a former generation, although it was told of this one.
+    FormerGeneration,
+    /// It does not trust the current CA.
+    Certificate,
+}
+
+#[derive(Debug)]
+struct RefusedHost {
+    ship: String,
+    cause: Cause,
+    first_at: Time,
+    last_at: Time,
+    next_notice: Time,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct RefusedShips {
+    /// Only peers that are on a ship or lack a feature, or once did.
+    hellos: BoundedMap<PublicKey, Hello, MAX_PEERS>,
+    hosts: BTreeMap<PublicKey, RefusedHost>,
+}
+
+impl RefusedShips {
+    /// See [`MachineInput::Connected`](crate::machine::MachineInput::Connected).
+    pub(crate) fn on_connected(&mut self, peer: PublicKey, features: &BTreeSet<FeatureName>, settings: &Settings) {
+        let lacking = settings.features.difference(features).filter(|feature| !feature.declares_location());
+        let hello = Hello { ship: declared_ship(features), lacking: lacking.cloned().collect() };
+        if hello.ship.is_some() || !hello.lacking.is_empty() || self.hellos.get(&peer).is_some() {
+            self.hellos.insert(peer, hello);
+        }
+    }
+
+    /// See [`MachineInput::Distrusted`](crate::machine::MachineInput::Distrusted).
+    pub(crate) fn on_distrusted(&mut self, peer: PublicKey, state: &ClusterState, now: Time) {
+        if let Some(ship) = state.member_by_key(&peer).and_then(|member| member.site()) {
+            self.record(peer, ship, Cause::Certificate, now);
+        }
+    }
+
+    /// A member takes part in the cluster again.
+    pub(crate) fn on_contact(&mut self, node: NodeId, state: &ClusterState) {
+        if !self.hosts.is_empty()
+            && let Some(member) = state.member(node)
+        {
+            self.hosts.remove(&member.key);
+        }
+    }
+
+    /// The enabled features that the process of a member aboard lacks. A member that is out of scope may be aboard too.
+    pub(crate) fn missing_features(&self, peer: &PublicKey, node: NodeId, state: &ClusterState, settings: &Settings) -> Vec<FeatureName> {
+        let Some(hello) = self.hellos.get(peer) else { return Vec::new() };
+        let may_be_aboard = state.is_member(node) && state.member(node).is_none_or(|member| member.is_aboard() && member.key == *peer);
+        if !may_be_aboard || settings.has_bug(InjectedBug::RefusedShipInformed) {
+            return Vec::new();
+        }
+        hello.lacking.iter().filter(|feature| state.features().contains(*feature)).take(MAX_LACKING).cloned().collect()
+    }
+
+    /// Whether a frame must be dropped. `is_decided` says whether this node knows that the key of the peer may join, or is revoked.
+    pub(crate) fn refuses(
+        &mut self,
+        peer: PublicKey,
+        frame: &NodeFrame,
+        is_decided: impl FnOnce() -> bool,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> bool {
+        let header = &frame.header;
+        let Some(hello) = self.hellos.get(&peer) else { return false };
+        if header.cluster != Some(state.cluster()) || header.epoch.history() > state.epoch().history() {
+            return false;
+        }
+        let features = self.missing_features(&peer, header.from, state, ctx.settings);
+        if !features.is_empty() {
+            if let Some(ship) = state.site_of(header.from) {
+                self.record(peer, ship, Cause::Version, ctx.now.time);
+                self.notify(peer, ControlRefusal::MissingFeatures { features }, ctx);
+            }
+            return true;
+        }
+
+        let is_behind = header.epoch.history() < state.epoch().history();
+        if !is_behind && !header.from.is_none() {
+            return false;
+        }
+        if let Some(member) = state.member_by_key(&peer) {
+            if is_behind && let Some(ship) = declared_ship(&member.features) {
+                self.record(peer, &ship, Cause::FormerGeneration, ctx.now.time);
+            }
+            return false;
+        }
+        let ship = if is_behind { hello.ship.clone() } else { ship_of_old_joiner(&frame.message, state) };
+        let Some(ship) = ship else { return false };
+        let is_out_of_scope = !state.is_full() && state.is_member(header.from);
+        if is_out_of_scope || is_decided() {
+            self.hosts.remove(&peer);
+            return false;
+        }
+        self.record(peer, &ship, Cause::Forgotten, ctx.now.time);
+        self.notify(peer, ControlRefusal::NotEnrolled, ctx);
+        true
+    }
+
+    fn record(&mut self, peer: PublicKey, ship: &str, cause: Cause, now: Time) {
+        if let Some(host) = self.hosts.get_mut(&peer).filter(|host| host.cause == cause) {
+            host.last_at = now;
+        } else if self.hosts.len() < MAX_PEERS {
+            self.hosts.insert(peer, RefusedHost { ship: ship.to_owned(), cause, first_at: now, last_at: now, next_notice: now });
+        }
+    }
+
+    /// Tells a host to retry slowly. The notice answers no request to join, so version 0.1.2 ignores it.
+    fn notify(&mut self, peer: PublicKey, refusal: ControlRefusal, ctx: &mut Context<'_>) {
+        let Some(host) = self.hosts.get_mut(&peer).filter(|host| host.next_notice <= ctx.now.time) else { return };
+        host.next_notice = ctx.now.time + NOTICE_INTERVAL;
+        let notice = AdmissionMessage::Refused { nonce: 0, refusal: refusal.into() };
+        ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, NodeMessage::Admission(notice));
+    }
+
+    /// Forgets the hosts that are gone, or may have returned through another member.
+    pub(crate) fn forget_old(&mut self, own: NodeId, state: &ClusterState, now: Time) {
+        self.hosts.retain(|key, host| {
+            let age = now.since(host.last_at);
+            match (state.member_by_key(key), host.cause) {
+                (None, Cause::Forgotten) => age < if state.is_voter(own) { FORGOTTEN_LIFETIME } else { MIN_LIFETIME },
+                (None, _) | (Some(_), Cause::Forgotten) => false,
+                (Some(member), _) => age < MIN_LIFETIME || state.has_failed(member.node),
+            }
+        });
+    }
+
+    /// One finding for each ship and cause.
+    pub(crate) fn findings(&self, state: &ClusterState) -> Vec<Finding> {
+        let mut ships: BTreeMap<(&str, Cause), Vec<&str>> = BTreeMap::new();
+        for (key, host) in &self.hosts {
+            if host.cause != Cause::FormerGeneration || host.last_at.since(host.first_at) >= FOLLOW_TIME {
+                let names = ships.entry((host.ship.as_str(), host.cause)).or_default();
+                names.extend(state.member_by_key(key).map(|member| member.name.as_str()));
+            }
+        }
+        ships.into_iter().map(|((ship, cause), names)| describe(ship, cause, names)).collect()
+    }
+}
+
+fn declared_ship(features: &BTreeSet<FeatureName>) -> Option<String> {
+    Location::declared_in(features).filter(|location| location.is_behind_nat).map(|location| location.site.to_string())
+}
+
+/// Version 0.1.2 names its ship only when it has followed a recovery, and requests to join again. A refusal would stop its daemon.
+fn ship_of_old_joiner(message: &NodeMessage, state: &ClusterState) -> Option<String> {
+    let NodeMessage::Admission(AdmissionMessage::Join(join)) = message else { return None };
+    let request = &join.request;
+    let is_old = request.features.iter().all(|feature| feature.as_str() != V0_1_3);
+    let is_from_before = state.recovery().is_some() && request.previous.is_none_or(|node| node.generation() < state.epoch().generation);
+    if is_old && is_from_before { declared_ship(&request.features) } else { None }
+}
+
+fn describe(ship: &str, cause: Cause, mut names: Vec<&str>) -> Finding {
+    names.sort_unstable();
+    if names.len() > MAX_NAMED {
+        names.truncate(MAX_NAMED);
+        names.push("and more");
+    }
+    let hosts = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
+    Finding {
+        kind: cause.kind(),
+        message: format!("hosts of the ship {ship}{hosts} cannot return, and work by themselves: {}", cause.advice()),
+    }
+}
+
+/// What a refused host says about itself.
+pub(super) fn own_finding(refusal: &ControlRefusal) -> Finding {
+    let cause = if matches!(refusal, ControlRefusal::MissingFeatures { .. }) { Cause::Version } else { Cause::Forgotten };
+    Finding { kind: cause.kind(), message: format!("the cluster refuses hosts of this ship, which work by themselves: {}", cause.advice()) }
+}
+
+impl Cause {
+    fn kind(self) -> ProblemKind {
+        match self {
+            Cause::Version | Cause::Forgotten => ProblemKind::NotAdmitted,
+            Cause::FormerGeneration => ProblemKind::UnconfirmedRecovery,
+            Cause::Certificate => ProblemKind::Certificate,
+        }
+    }
+
+    fn advice(self) -> &'static str {
+        match self {
+            Cause::Version => {
+                "their version lacks an enabled feature. Install the version of the voters on each, and restart it with its data folder, which \
+                 has its queued events"
+            }
+            Cause::Forgotten => {
+                "the cluster was restored to a time before they joined. Create their streams again, and a token with their roles and grants. On \
+                 each, stop the daemon, and run `hivemind join TOKEN`. Keep its data folder, which has its queued events"
+            }
+            Cause::FormerGeneration => {
+                "the recovery key that they know has not signed the recovery of the cluster. On each, run `hivemind recover --follow STATEMENT`, \
+                 as the recovery has printed it. Their queued events stay"
+            }
+            Cause::Certificate => {
+                "they do not trust the current CA, because they have missed two rotations or a restore. Create a token with their roles and \
+                 grants. On each, stop the daemon, and run `hivemind join TOKEN`. Keep its data folder, which has its queued events"
+            }
+        }
+    }
+}
