@@ -48,7 +48,10 @@ impl ReplicatedState {
             return Ok(None);
         }
         self.admission.enrolled_keys.set_last_seen(&key, self.stopped_at(node, &key));
-        Ok(Some(DecidedEvent { event: Event::RestartOverdue { node }, detail: Some(EventDetail::Dormant { reporters: reporters.to_vec() }) }))
+        Ok(Some(DecidedEvent {
+            event: Event::RestartOverdue { node },
+            detail: Some(EventDetail::Dormant { reporters: reporters.to_vec() }),
+        }))
     }
 
     pub(super) fn leave(&mut self, node: NodeId, reason: &LeaveReason) -> Decision {

@@ -49,7 +49,9 @@ pub(super) fn mark_cut_off(cluster_state: &ClusterState, node: NodeId) -> Detail
 pub(super) fn finish_restart(cluster_state: &ClusterState, node: NodeId) -> DetailedDecision {
     let member = cluster_state.require_member(node)?;
     let detail = match cluster_state.neighborhood_of(node) {
-        Some((neighborhood, _)) if cluster_state.is_dormant(node) => Some(EventDetail::Returned { member: Box::new(member.clone()), neighborhood }),
+        Some((neighborhood, _)) if cluster_state.is_dormant(node) => {
+            Some(EventDetail::Returned { member: Box::new(member.clone()), neighborhood })
+        }
         Some(_) | None => None,
     };
     Ok(cluster_state.restarting().contains_key(&node).then_some(DecidedEvent { event: Event::Restarted { node }, detail }))

@@ -125,7 +125,9 @@ impl ReplicatedState {
             ControlOperation::Leave { node, reason: reason @ LeaveReason::Requested } if is_ephemeral(node) => {
                 return Ok(self.leave(*node, reason)?.map(DecidedEvent::departure));
             }
-            ControlOperation::Leave { node, reason: LeaveReason::Failed { reporters } } if leave::keeps_id(*node, cluster_state, admission) => {
+            ControlOperation::Leave { node, reason: LeaveReason::Failed { reporters } }
+                if leave::keeps_id(*node, cluster_state, admission) =>
+            {
                 return self.make_dormant(*node, reporters);
             }
             ControlOperation::Leave { node, reason } => self.leave(*node, reason),

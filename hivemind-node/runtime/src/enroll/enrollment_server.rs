@@ -165,7 +165,8 @@ impl EnrollmentServer {
                 EnrollmentResponse::DetailedCopies(own, details)
             }
             EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::RunFile(_) | EnrollmentRequest::Tunnel => {
-            EnrollmentResponse::RetryLater }
+                EnrollmentResponse::RetryLater
+            }
             EnrollmentRequest::Distrust { key, signature } => {
                 if channel_binding(connection).is_some_and(|channel| self.keys.verify(&key, &distrust::digest(&channel), &signature)) {
                     self.handle.send_input(MachineInput::Distrusted { peer: key }).await;
