@@ -9,6 +9,7 @@ use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{Epoch, NodeId, NodeName, Position, PublicKey};
 use crate::settings::Settings;
+use crate::storage::Identity;
 use crate::wire::feature::{FeatureName, SITES};
 use crate::wire::member_info::RoleSpec;
 
@@ -90,4 +91,9 @@ pub(crate) fn declared_features(settings: &Settings, has_sites: bool) -> BTreeSe
 /// Whether another node has left or failed, restarts, or does not answer this node.
 pub(crate) fn is_down(node: NodeId, state: &ClusterState, unreachable: &OrdSet<NodeId>) -> bool {
     !state.is_member(node) || state.restarting().contains_key(&node) || unreachable.contains(&node)
+}
+
+/// Whether a host of a ship has followed a recovery, but still has only the state from before. It never voted, so it can go back to that.
+pub(crate) fn can_postpone_recovery(identity: &Identity, state: &ClusterState) -> bool {
+    identity.recovered_by.is_some() && state.epoch().generation < identity.epoch.generation && state.is_aboard(identity.node)
 }

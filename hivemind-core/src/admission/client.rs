@@ -28,6 +28,8 @@ use crate::wire::member_info::{JoinRequest, MemberInfo, SignedJoin};
 const RECIPIENTS: usize = 3;
 /// A ship that reaches no voter asks this many other members ashore.
 const WITNESSES: usize = 2;
+/// While one member refuses a ship, the ship asks the others this often. That member may be wrong.
+const SEARCH_INTERVAL: Duration = Duration::from_mins(10);
 /// A restarted member with a site waits this long for an answer.
 const RESUME_PATIENCE: Duration = Duration::from_secs(2);
 /// It waits this long for a snapshot.
@@ -66,6 +68,8 @@ pub(super) struct Client {
     snapshots: SnapshotReceiver,
     /// When this node last asked whether it is still a member, because it hears no leader.
     asked_at: Option<Time>,
+    /// When that question last went to the seeds and voters.
+    searched_at: Time,
 }
 
 impl Client {
@@ -78,6 +82,7 @@ impl Client {
             claims: ClaimVerifier::new(first_voters),
             snapshots: SnapshotReceiver::default(),
             asked_at: None,
+            searched_at: Time::ZERO,
         };
         client.set_seeds(seeds);
         client
@@ -114,6 +119,7 @@ impl Admission {
     /// A known voter sent a frame to this node.
     pub(crate) fn on_voter_frame(&mut self) {
         self.refusal = None;
+        self.refused_by = None;
         self.client.claims.on_voter_frame();
     }
 
@@ -137,7 +143,14 @@ impl Admission {
         if state.member(ctx.node).is_none_or(|member| member.site().is_none()) {
             return false;
         }
-        let patience = match own.phase {
+        self.is_unanswered(own.phase, ctx)
+    }
+
+    /// Whether the answer to a request to resume or to resync is overdue.
+    pub(crate) fn is_unanswered(&self, phase: Phase, ctx: &Context<'_>) -> bool {
+        let patience = match phase {
+            // The node may need a certificate of a new CA first.
+            Phase::Resuming | Phase::Resyncing if self.client.claims.recovered_by.is_some() => RESYNC_PATIENCE * 2,
             Phase::Resuming => RESUME_PATIENCE,
             Phase::Resyncing => RESYNC_PATIENCE,
             Phase::Starting | Phase::Joining | Phase::Member | Phase::Stopped => return false,
@@ -195,7 +208,17 @@ impl Admission {
         let interval = ctx.settings.control.degraded_after;
         if self.client.asked_at.is_none_or(|asked_at| ctx.now.time.since(asked_at) >= interval) {
             self.client.asked_at = Some(ctx.now.time);
-            self.request_resume(own, ctx);
+            let has_searched = ctx.now.time.since(self.client.searched_at) < SEARCH_INTERVAL;
+            match self.refused_by.take().zip(own.position) {
+                // That connection is open. After a restore, each attempt to reach a former voter costs a handshake.
+                Some((peer, position)) if has_searched => {
+                    ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, NodeMessage::Admission(AdmissionMessage::Resume { position }));
+                }
+                Some(_) | None => {
+                    self.client.searched_at = ctx.now.time;
+                    self.request_resume(own, ctx);
+                }
+            }
         }
     }
 

@@ -7,6 +7,7 @@ use crate::configs::Configs;
 use crate::context::{Context, Outbox, Report};
 use crate::events::EventLog;
 use crate::ids::{NodeId, Position};
+use crate::own_membership::can_postpone_recovery;
 use crate::storage::{CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, event_key};
 use crate::wire::codec;
 use crate::wire::event::{Checkpoint, LogEvent};
@@ -40,7 +41,8 @@ fn restore_event_log(cache: &[(Bytes, Bytes)], identity: &Identity, ctx: &Contex
     let Some(saved) = value(&CLUSTER_STATE_KEY) else { return Ok(None) };
     let mut cluster_state =
         codec::decode::<ClusterState, MAX_CACHE_ENTRY>(saved).map_err(|_| Report::CacheDamaged("the cluster state does not decode"))?;
-    if identity.cluster != cluster_state.cluster() || identity.epoch.tag != cluster_state.epoch().tag {
+    let is_own_history = identity.epoch.tag == cluster_state.epoch().tag || can_postpone_recovery(identity, &cluster_state);
+    if identity.cluster != cluster_state.cluster() || !is_own_history {
         return Err(Report::CacheDamaged("the cluster state belongs to another cluster"));
     }
     // After a crash, the cache may be older than the identity. A partial state of a former membership

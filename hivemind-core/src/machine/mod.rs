@@ -526,6 +526,7 @@ impl Machine {
                 self.become_member();
             }
             Timer::Admission { attempt } => {
+                self.postpone_recovery_if_cut_off();
                 self.admission.send_request(attempt, &own_membership!(self), &mut context!(self));
                 self.check_problems();
             }

@@ -124,6 +124,7 @@ fn a_ship_that_joined_after_the_backup_works_until_it_is_admitted_again() {
     assert_works_while_refused(&mut net, "dns");
     for (host, kind) in [("bridge", NodeKind::Subscriber), ("engine", NodeKind::Host)] {
         admit(&mut net, "v2", host, kind);
+        net.restart(host);
         // The join token has this address.
         net.set_seeds(host, vec![net.nodes["v2"].address]);
     }
@@ -146,4 +147,21 @@ fn a_ship_finds_a_restore_at_a_new_address_and_is_a_problem_until_it_may_follow(
         }
         assert_returns(&mut net, "v2");
     }
+}
+
+#[test]
+fn a_ship_works_if_its_link_fails_between_the_notice_of_a_restore_and_the_new_state() {
+    let mut net = shore();
+    add_ship(&mut net);
+    let backup = backup(&net, "v1");
+    net.kill("v1");
+    let statement = restore(&mut net, "v2", backup, 1, Some("recovery"));
+    net.cut_site("aurora", true);
+    ABOARD.iter().for_each(|host| follow(&mut net, host, &statement).unwrap());
+    net.restart("bridge");
+    net.publish("engine", 2, "at sea");
+    net.run(seconds(45));
+    assert_eq!(net.config_text("bridge", "engine").as_deref(), Some("at sea"));
+    net.cut_site("aurora", false);
+    assert_returns(&mut net, "v2");
 }

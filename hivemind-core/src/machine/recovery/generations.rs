@@ -27,6 +27,7 @@ use crate::machine::effect_queue::AfterWrite;
 use crate::machine::frames::peer_table::PeerTable;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase, RecoveryError, Reply};
+use crate::own_membership::can_postpone_recovery;
 use crate::problem::Problem;
 use crate::regions::GLOBAL;
 use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write};
@@ -264,6 +265,16 @@ impl Machine {
         let has_id = self.identity.as_ref().is_some_and(|identity| !identity.node.is_none());
         self.enter_phase(if has_id { Phase::Resyncing } else { Phase::Joining });
         Ok(())
+    }
+
+    /// Lets a host of a ship go back to its former generation if its link has failed before the new state arrived. Its site must work
+    /// meanwhile. It follows again at the next notice.
+    pub(crate) fn postpone_recovery_if_cut_off(&mut self) {
+        let Some((identity, log)) = self.identity.as_ref().zip(self.event_log.as_ref()) else { return };
+        if can_postpone_recovery(identity, log.cluster_state()) && self.admission.is_unanswered(self.phase, &context!(self)) {
+            let epoch = log.cluster_state().epoch();
+            self.write_identity(|identity| identity.epoch = epoch, Vec::new(), AfterWrite::Nothing);
+        }
     }
 
     /// Gives up the joins that this node proposed for others in the former generation. A joiner that was removed there may still be a member
