@@ -113,8 +113,7 @@ fn a_cut_off_site_follows_its_own_hosts_and_keeps_them_when_the_link_returns() {
     assert_eq!(served(&net, "dns"), served(&net, "s1"));
     assert_eq!(net.config_text("s1", &changed).as_deref(), Some("restarted"));
     assert_eq!(net.node(&changed), id);
-    let state = &view(&net, "v1").cluster_state;
-    assert!(state.is_dormant(state.host_by_name(&NodeName::new(&crashed).unwrap()).unwrap().node));
+    assert!(view(&net, "v1").member_by_name(&NodeName::new(&crashed).unwrap()).is_none());
 }
 
 #[test]
@@ -232,4 +231,29 @@ fn a_site_takes_effect_only_with_its_feature() {
     assert!(member(&net).is_aboard() && !member(&net).addresses.is_empty());
     assert!(!has_problem(&net, "h1", ProblemKind::Settings));
     assert_placed(&net);
+}
+
+#[test]
+fn a_dormant_host_blocks_neither_its_name_nor_a_feature() {
+    let mut net = network();
+    net.start_in_site("v1", NodeKind::Voter, &[], "a", false);
+    for host in ["h1", "h2", "h3"] {
+        net.start_in_site(host, NodeKind::Host, &["v1"], "a", false);
+    }
+    net.run(seconds(5));
+    let ids = ["h1", "h2"].map(|host| net.node(host));
+    ["h1", "h2"].iter().for_each(|host| net.kill(host));
+    net.run(seconds(20));
+    assert!(ids.iter().all(|node| view(&net, "v1").cluster_state.is_dormant(*node)));
+
+    let feature = FeatureName::new("next").unwrap();
+    net.settings.features.insert(feature.clone());
+    ["v1", "h3"].iter().for_each(|host| net.restart(host));
+    net.start_in_site("h1-new", NodeKind::Host, &["v1"], "a", false);
+    net.run(seconds(10));
+    assert_eq!(view(&net, "v1").members().count(), 3);
+    net.propose("v1", 1, ControlOperation::EnableFeature { feature });
+    net.run(seconds(2));
+    let state = &view(&net, "h3").cluster_state;
+    assert!(state.has_feature("next") && ids.iter().all(|node| !state.is_member(*node)));
 }

@@ -48,17 +48,22 @@ pub struct View {
 impl View {
     /// The members that this node knows, by id. Voters, and nodes that subscribe to sections, know all.
     pub fn members(&self) -> impl Iterator<Item = &MemberInfo> {
-        self.cluster_state.members().values().map(|member| &**member)
+        self.cluster_state.members().values().filter_map(|member| self.if_active(member))
     }
 
     /// The member with this id.
     pub fn member(&self, node: NodeId) -> Option<&MemberInfo> {
-        self.cluster_state.member(node).map(|member| &**member)
+        self.cluster_state.member(node).and_then(|member| self.if_active(member))
     }
 
     /// The member with this name.
     pub fn member_by_name(&self, name: &NodeName) -> Option<&MemberInfo> {
-        self.cluster_state.member_by_name(name).map(|member| &**member)
+        self.cluster_state.member_by_name(name).and_then(|member| self.if_active(member))
+    }
+
+    /// For readers of a view, a [dormant](ClusterState::is_dormant) host is down, and not a member.
+    fn if_active<'a>(&self, member: &'a MemberInfo) -> Option<&'a MemberInfo> {
+        (member.node == self.node || !self.cluster_state.is_dormant(member.node)).then_some(member)
     }
 
     /// The hosts that have a config: the member and its config.

@@ -18,7 +18,8 @@ pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Dec
     if cluster_state.features().len() >= MAX_FEATURES {
         return Err(ControlRefusal::Invalid { reason: format!("{MAX_FEATURES} features are already enabled, which is the maximum") });
     }
-    let lacking = cluster_state.members().values().filter(|member| !member.features.contains(feature));
+    let lacking =
+        cluster_state.members().values().filter(|member| !member.features.contains(feature) && !cluster_state.is_dormant(member.node));
     let members: Vec<NodeName> = lacking.map(|member| member.name.clone()).take(MAX_LACKING).collect();
     if members.is_empty() {
         Ok(Some(Event::FeatureEnabled { feature: feature.clone() }))

@@ -7,11 +7,15 @@ use crate::cluster_state::ClusterState;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeId, PublicKey};
 use crate::time::Timestamp;
-use crate::wire::event::{Event, EventDetail, LeaveReason};
+use crate::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
 use crate::wire::feature::V0_1_3;
+use crate::wire::member_info::MemberInfo;
 
 /// The maximum number of reporters in the reason of a leave.
 pub(in crate::control) const MAX_REPORTERS: usize = 64;
+
+/// The maximum number of dormant members. Each node has their marks, and their neighbors probe them.
+const MAX_DORMANT: usize = 1_024;
 
 /// How many of the latest events are searched for the last restart of a failed member. They are part of the replicated state, so all voters
 /// find the same.
@@ -52,6 +56,32 @@ impl ReplicatedState {
             event: Event::RestartOverdue { node },
             detail: Some(EventDetail::Dormant { reporters: reporters.to_vec() }),
         }))
+    }
+
+    /// Ends the membership of the chosen dormant members. They stay known as hosts that are down.
+    pub(super) fn remove_dormant(&mut self, is_chosen: impl Fn(&MemberInfo) -> bool) -> Vec<LogEvent> {
+        let chosen: Vec<NodeId> = self.dormant().filter(|member| is_chosen(member)).map(|member| member.node).collect();
+        let mut logged = Vec::new();
+        for node in chosen {
+            let listed = self.cluster_state.replacements_in_lists(node, None);
+            logged.extend(self.commit(Event::Left { node, reason: LeaveReason::Failed { reporters: Vec::new() }, listed }));
+        }
+        logged
+    }
+
+    /// Removes the member that has been down for the longest time, if too many are dormant.
+    pub(super) fn limit_dormant(&mut self) -> Vec<LogEvent> {
+        if self.dormant().count() <= MAX_DORMANT {
+            return Vec::new();
+        }
+        let down_since = |node: &NodeId| self.cluster_state.absent_by_id().get(node).map(|host| host.since);
+        let oldest = self.dormant().map(|member| member.node).min_by_key(down_since);
+        self.remove_dormant(|member| Some(member.node) == oldest)
+    }
+
+    fn dormant(&self) -> impl Iterator<Item = &MemberInfo> {
+        let state = &self.cluster_state;
+        state.failed().filter(|node| state.is_dormant(*node)).filter_map(|node| state.member(node)).map(|member| &**member)
     }
 
     pub(super) fn leave(&mut self, node: NodeId, reason: &LeaveReason) -> Decision {

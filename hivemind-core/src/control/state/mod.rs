@@ -253,9 +253,16 @@ impl ReplicatedState {
                 Event::Joined { member, supersedes, listed, neighborhood }
             }
             Event::MemberUpdated { member, listed } if self.changes_site(&member) => return self.move_to_site(member, listed),
+            Event::FeatureEnabled { feature } => {
+                logged.extend(self.remove_dormant(|member| !member.features.contains(&feature)));
+                Event::FeatureEnabled { feature }
+            }
             other => other,
         };
         logged.push(self.append_with_detail(&event, detail.as_ref()));
+        if matches!(detail, Some(EventDetail::Dormant { .. })) {
+            logged.extend(self.limit_dormant());
+        }
         if event.ended().is_some() {
             logged.extend(neighborhoods::merge_if_small(&self.cluster_state).map(|merge| self.append_event(&merge)));
         }

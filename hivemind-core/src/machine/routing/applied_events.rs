@@ -102,7 +102,7 @@ impl Machine {
         }
         self.update_raft_members();
         self.views.changed.position = true;
-        self.notify_roles(None, RoleEvent::Event(&event));
+        self.notify_roles(None, RoleEvent::Event(logged.change_of_view().as_ref().unwrap_or(&event)));
         let event = Arc::new(event);
         self.effects.push(Effect::Applied { position, logged, event: Arc::clone(&event) });
         self.on_own_membership_event(own, &event);

@@ -346,6 +346,21 @@ impl LogEvent {
     pub fn chain_after(&self, before: &Digest256) -> Digest256 {
         keys::hash(&[b"hivemind event 1\0", &before.0, &self.index.0.to_be_bytes(), &self.payload])
     }
+
+    /// A dormant host is not among the members of a view. So for roles and programs, it leaves and joins like any other host that fails.
+    /// Returns that event, or `None` if they see the event of the log.
+    #[doc(hidden)]
+    pub fn change_of_view(&self) -> Option<Event> {
+        match self.event_and_detail().ok()? {
+            (Event::RestartOverdue { node }, Some(EventDetail::Dormant { reporters })) => {
+                Some(Event::Left { node, reason: LeaveReason::Failed { reporters }, listed: Vec::new() })
+            }
+            (_, Some(EventDetail::Returned { member, neighborhood })) => {
+                Some(Event::Joined { member: *member, neighborhood, supersedes: None, listed: Vec::new() })
+            }
+            _ => None,
+        }
+    }
 }
 
 /// The chain hash before the first event.

@@ -508,6 +508,7 @@ impl DriverTask {
                 self.send_desired();
             }
             Effect::Applied { position, logged, event } => {
+                let event = logged.change_of_view().map_or(event, Arc::new);
                 self.outputs.events.send(AppliedEvent { position, logged, event });
             }
             Effect::Desired { role, desired } => {

@@ -84,7 +84,7 @@ fn unknown_feature(view: &View, feature: &FeatureName) -> Option<ApiError> {
 }
 
 fn members_without<'a>(view: &'a View, feature: &'a FeatureName) -> impl Iterator<Item = &'a hivemind_core::ids::NodeName> {
-    view.cluster_state.members().values().filter(|member| !member.features.contains(feature)).map(|member| &member.name)
+    view.members().filter(|member| !member.features.contains(feature)).map(|member| &member.name)
 }
 
 /// The feature that the path names.

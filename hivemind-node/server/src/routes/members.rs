@@ -53,9 +53,7 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
         let kind = ItemKind { name: "member", items: |catalog| &catalog.located, is_complete: |view| view.cluster_state.is_full() };
         return list_stream::start(request, query, view, kind);
     }
-    let mut members: Vec<(String, &MemberInfo)> =
-        view.cluster_state.members().values().map(|member| (member.name.to_string(), member.as_ref())).collect();
-    members.retain(|(_, member)| !view.cluster_state.is_dormant(member.node));
+    let mut members: Vec<(String, &MemberInfo)> = view.members().map(|member| (member.name.to_string(), member)).collect();
     members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(members, query.after.as_deref(), query.limit);
     let body = LocatedMembers {
@@ -70,7 +68,7 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
 async fn member(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
-    let member = active_member(&view, &name).ok_or_else(|| unknown_member(&view, &name))?;
+    let member = view.member_by_name(&name).ok_or_else(|| unknown_member(&view, &name))?;
     request.respond(&view, &located_member(&view, member))
 }
 
@@ -86,13 +84,8 @@ async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
         hosts.insert(name.clone(), DownHost::new(failure, Some(located_member(&view, &absent.member))));
     }
     // A voter that is down stays in the list of members. Besides, the history can be behind the view.
-    hosts.retain(|name, _| active_member(&view, name).is_none());
+    hosts.retain(|name, _| view.member_by_name(name).is_none());
     request.respond(&view, &hosts.into_values().collect::<DownHosts>())
-}
-
-/// The member with this name, unless it is listed as a host that is down.
-pub(super) fn active_member<'a>(view: &'a View, name: &NodeName) -> Option<&'a MemberInfo> {
-    view.member_by_name(name).filter(|member| !view.cluster_state.is_dormant(member.node))
 }
 
 /// The error for a member that this node does not know.

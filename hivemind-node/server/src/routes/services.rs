@@ -9,7 +9,6 @@ use hivemind_services::catalog::{Catalog, can_route};
 
 use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, has_all_configs, page_of};
-use super::members::active_member;
 use crate::api_error::ApiError;
 use crate::handler::WithQuery;
 use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
@@ -62,7 +61,7 @@ fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> 
         }
     }
     hosts.extend(request.app.history.former_hosts().into_iter().map(|former| (former.host.clone(), former)));
-    let is_member = |name: &str| NodeName::new(name).is_ok_and(|name| active_member(&catalog.view, &name).is_some());
+    let is_member = |name: &str| NodeName::new(name).is_ok_and(|name| catalog.view.member_by_name(&name).is_some());
     for listed in catalog.listed.values().filter(|listed| listed.down_since_ms.is_some()) {
         // Clients still get this service there.
         let instance = &listed.detail.instance;

@@ -194,9 +194,7 @@ impl Catalog {
         let mut added = BTreeMap::new();
         for &node in nodes {
             let host = CatalogHost::seen_from(viewpoint, node);
-            if let Some(member) = self.view.member(node)
-                && !self.view.cluster_state.is_dormant(node)
-            {
+            if let Some(member) = self.view.member(node) {
                 let Located { item, cut_off, labels, .. } = members::located(&self.view, member, host.as_ref());
                 let item = Arc::new(item);
                 self.members.insert(member.name.to_string(), Arc::clone(&item));

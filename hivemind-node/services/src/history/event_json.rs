@@ -44,7 +44,7 @@ impl MemberNames {
     }
 
     pub(super) fn member_ref(&self, node: NodeId) -> MemberRef {
-        let member = self.view.member(node);
+        let member = self.view.cluster_state.member(node);
         let name = self.new_members.get(&node).or(member.map(|member| &member.name));
         MemberRef { id: node.to_string(), name: name.map(ToString::to_string) }
     }

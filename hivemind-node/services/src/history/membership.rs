@@ -8,7 +8,7 @@ use hivemind_core::context::Report;
 use hivemind_core::ids::{Index, NodeId, Position};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
+use hivemind_core::wire::event::{Event, EventDetail, LogEvent};
 use hivemind_runtime::{AppliedEvent, Feed, FeedItem, NodeHandle};
 use hivemind_sections::catalog::{CatalogHost, ServiceEntry};
 
@@ -68,6 +68,7 @@ impl Follower<'_> {
         let mut newest_first = Vec::new();
         for logged in log.iter().rev().skip_while(|logged| logged.index > known.index) {
             let Ok(event) = logged.event() else { break };
+            let event = logged.change_of_view().unwrap_or(event);
             if logged.index.0 != cursor.index {
                 break;
             }
@@ -117,8 +118,6 @@ impl Follower<'_> {
     }
 
     fn committed(&mut self, position: Cursor, logged: &LogEvent, event: &Event) -> Fact {
-        let listed = as_change_of_list(logged);
-        let event = listed.as_ref().unwrap_or(event);
         let site = match event {
             Event::Joined { member, .. } | Event::MemberUpdated { member, .. } => member.site(),
             Event::RestartOverdue { node } | Event::Restarted { node } => self.names.view().cluster_state.site_of(*node),
@@ -166,10 +165,7 @@ impl Follower<'_> {
         for &node in members {
             if old.is_reachable(node) {
                 self.history.add(now, Fact::Unreachable(self.names.member_ref(node)));
-            } else if new.is_reachable(node)
-                && !new.cluster_state.is_dormant(node)
-                && !(new.cluster_state.is_cut_off(node) && new.has_failed(node))
-            {
+            } else if new.is_reachable(node) && !(new.cluster_state.is_cut_off(node) && new.has_failed(node)) {
                 self.history.add(now, Fact::Reachable(self.names.member_ref(node)));
             }
         }
@@ -181,19 +177,6 @@ impl Follower<'_> {
             let reporter = self.names.member_ref(*reporter);
             self.history.add(now, Fact::FailureReported { suspect, reporter });
         }
-    }
-}
-
-/// A dormant host is not in the list of members. So for clients, it leaves and joins like any other host that fails.
-fn as_change_of_list(logged: &LogEvent) -> Option<Event> {
-    match logged.event_and_detail().ok()? {
-        (Event::RestartOverdue { node }, Some(EventDetail::Dormant { reporters })) => {
-            Some(Event::Left { node, reason: LeaveReason::Failed { reporters }, listed: Vec::new() })
-        }
-        (_, Some(EventDetail::Returned { member, neighborhood })) => {
-            Some(Event::Joined { member: *member, neighborhood, supersedes: None, listed: Vec::new() })
-        }
-        _ => None,
     }
 }
 

@@ -98,7 +98,6 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
     let reads_services = |member: &&MemberInfo| member.roles.iter().any(|role| role.subscribes.contains(&HostServices::kind()));
     let is_in_reach = |member: &&MemberInfo| member.site() == view.site() || !member.is_aboard();
     let mut readers: Vec<&MemberInfo> = view.members().filter(reads_services).filter(is_in_reach).collect();
-    readers.retain(|member| !view.cluster_state.is_dormant(member.node));
     readers.sort_by_key(|member| (!view.is_reachable(member.node), member.site() != view.site()));
     readers.truncate(MAX_READERS);
     readers
