@@ -218,6 +218,7 @@ interface Run {
   failed: number;
   cancelled?: string;
   rollout?: string;
+  file?: { name: string; bytes: number };
 }
 interface RunTarget {
   host: string;

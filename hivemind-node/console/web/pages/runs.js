@@ -21,6 +21,9 @@ export const runs = (signal) => (param("name") ? oneRun(signal) : allRuns(signal
 /** @param {Run} run */
 const openTargets = (run) => run.targets - run.succeeded - run.failed;
 
+/** @param {NonNullable<Run["file"]>} file */
+const fileProgress = ({ name, bytes }, received = 0) => `has ${Math.floor((100 * received) / Math.max(bytes, 1))}% of ${name}`;
+
 /** @param {Run} run */
 const command = (run) => [
   h("span.mono", {}, [...(run.method === "shellcommand" ? [] : [run.method]), ...run.arguments].join(" ")),
@@ -69,7 +72,7 @@ function oneRun(signal) {
   const id = param("name");
   /** @type {Map<string, RunTarget>} */
   const targets = new Map();
-  /** @type {{run?: Run, next?: number, more?: boolean, unreachable?: string[], targets?: RunTarget[], refusal?: string}} */
+  /** @type {{run?: Run, next?: number, more?: boolean, unreachable?: string[], targets?: RunTarget[], received?: Record<string, number>, refusal?: string}} */
   let detail = {};
   void repeat(signal, INTERVAL_MS, async () => {
     if (detail.refusal || (detail.run && !detail.more && openTargets(detail.run) === 0)) return sleep(60_000);
@@ -82,7 +85,7 @@ function oneRun(signal) {
   /** @type {(() => Child) | undefined} */
   let output;
   return () => {
-    const { run, unreachable } = detail;
+    const { run, unreachable, received } = detail;
     if (!run) return [heading(`Run ${id}`), pending(detail)];
     const [rows, isWritable] = [
       [...targets.values()].toSorted((a, b) => Number(a.exit_status === 0) - Number(b.exit_status === 0) || (a.host < b.host ? -1 : 1)),
@@ -116,6 +119,7 @@ function oneRun(signal) {
               Host: ({ host }) => h("a", { href: here({ host }) }, host),
               State: ({ host, state, exit_status, reason }) => [
                 exit_status ? badge("failed", `exit status ${exit_status}`) : badge(state),
+                state === "waiting" && run.file && h("span.note", {}, fileProgress(run.file, received?.[host])),
                 h("span.note", {}, reason ?? (unreachable?.includes(host) && "not reachable")),
               ],
             },
