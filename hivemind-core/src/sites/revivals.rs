@@ -30,6 +30,8 @@ pub(super) struct Revivals {
     answered_at: BTreeMap<NodeId, Time>,
     misses_leader: bool,
     next_at: Time,
+    /// The place of the next one among the silent members, which take turns.
+    turn: usize,
 }
 
 impl Revivals {
@@ -52,7 +54,8 @@ impl Revivals {
         let mut targets: Vec<NodeId> = self.answered_at.keys().copied().collect();
         if misses_leader {
             let silent: Vec<NodeId> = state.failed().filter(|node| is_marked(*node, own, state) && !targets.contains(node)).collect();
-            targets.extend(ctx.rng.sample(&silent, MAX_SILENT));
+            targets.extend(silent.iter().cycle().skip(self.turn).take(MAX_SILENT.min(silent.len())));
+            self.turn = (self.turn + MAX_SILENT) % silent.len().max(1);
         }
         for node in targets.into_iter().filter(|node| *node != own) {
             ctx.transmit(node, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));

@@ -92,7 +92,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &FeaturesSubcommand, pri
 
 /// Names all absent hosts, because each may have gone back to an older version since it last named its features.
 async fn enable(client: &ApiClient, choice: &FeatureChoice, yes: bool, printer: &Printer) -> Result<(), CliError> {
-    let effect = "this locks out each of these absent hosts for as long as it has an older version";
+    let effect = "if any of these absent hosts has an older version, this locks it out, and only an upgrade on the host itself helps";
     let asks_first = lock_out::asks_first(yes);
     if asks_first && would_enable(client, choice).await? {
         lock_out::ask(effect, &lock_out::absent_hosts(client).await?, printer)?;

@@ -174,6 +174,8 @@ struct RegisteredServices {
     remote_services: RemoteServices,
     announced: Announced,
     entries: BTreeMap<Subject, PlacedEntry>,
+    /// The entries that were deleted while their hosts are down. They stay until these return.
+    outlived: BTreeSet<Subject>,
     /// The entries with an endpoint on each host.
     entries_of: BTreeMap<NodeId, BTreeSet<Subject>>,
     /// What the view has for each host.
@@ -217,6 +219,13 @@ impl RegisteredServices {
             let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
             moved.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
         }
+        // A dormant host returns with the same id, so its entries have not moved.
+        let has_returned = |key: &Subject| self.entries.get(key).is_none_or(|placed| !placed.is_bound_to_down_host(view));
+        let ended: Vec<Subject> = self.outlived.iter().filter(|key| has_returned(key)).cloned().collect();
+        for key in &ended {
+            self.outlived.remove(key);
+            self.read_entry(copy, key, view, &mut affected);
+        }
         changed.iter().chain(&announced).for_each(|key| self.read_entry(copy, key, view, &mut affected));
         affected.into_iter().filter_map(|host| Some((host, self.show(host, copy.revision(), view)?))).collect()
     }
@@ -225,6 +234,7 @@ impl RegisteredServices {
     fn read_entry(&mut self, copy: &TableCopy, key: &Subject, view: &View, affected: &mut BTreeSet<NodeId>) {
         // Without its last entry, a lost service would look as if it had never existed.
         if copy.get(key).is_none() && self.entries.get(key).is_some_and(|former| former.is_bound_to_down_host(view)) {
+            self.outlived.insert(key.clone());
             return;
         }
         affected.extend(self.entries.remove(key).into_iter().flat_map(|former| former.hosts).flatten());
@@ -396,7 +406,7 @@ mod tests {
     use hivemind_core::ids::Seq;
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
-    use hivemind_core::wire::event::{Event, LeaveReason};
+    use hivemind_core::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
     use hivemind_core::wire::feature;
     use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
     use hivemind_sections::catalog::CatalogHost;
@@ -570,6 +580,22 @@ mod tests {
         assert_eq!(cluster.instances(), Vec::<String>::new());
         assert_eq!(CatalogHost::last_known(&cluster.view, id(2)).unwrap().instances().count(), 1);
         add(&mut cluster.view.cluster_state, MemberInfo { node: id(3), ..member(2) });
+        cluster.update(&cluster.copy.clone());
+        assert!(cluster.view.registered.is_empty());
+    }
+
+    #[test]
+    fn a_bound_entry_does_not_return_with_a_dormant_host() {
+        let mut cluster = Cluster::new();
+        add(&mut cluster.view.cluster_state, in_site(member(2), "oslo", false));
+        cluster.write("srv/dm/x", r#"{"name":"x","endpoints":{"http":"localhost:80"},"bound_to_member":true,"@member":"web2"}"#);
+        let index = cluster.view.cluster_state.position().index.next();
+        let dormant = EventDetail::Dormant { reporters: Vec::new() };
+        let failure = LogEvent::with_detail(index, Timestamp(0), &Event::RestartOverdue { node: id(2) }, Some(&dormant));
+        cluster.view.cluster_state.apply(&failure).unwrap();
+        cluster.write("srv/dm/x", "");
+        assert_eq!(CatalogHost::last_known(&cluster.view, id(2)).unwrap().instances().count(), 1);
+        apply(&mut cluster.view.cluster_state, &Event::Restarted { node: id(2) });
         cluster.update(&cluster.copy.clone());
         assert!(cluster.view.registered.is_empty());
     }
