@@ -19,6 +19,12 @@ pub(super) fn local_subscribers(cluster_state: &ClusterState, publisher: &Member
     local.filter(|member| member.node != publisher.node && member.subscribes_to(publisher)).map(|member| member.node).collect()
 }
 
+/// The other subscribers of its site. No subscriber passes its config on to them.
+pub(super) fn other_local_subscribers(cluster_state: &ClusterState, publisher: &MemberInfo) -> Vec<NodeId> {
+    let local = cluster_state.subscribers_in(publisher.site()).filter(|member| member.accepts_connections_from(publisher));
+    local.filter(|member| member.node != publisher.node && !member.subscribes_to(publisher)).map(|member| member.node).collect()
+}
+
 /// The other members of a host's neighborhood, in the order in which they hold its config. The first few that are
 /// reachable are its replicas. All members find the same order. Subscribers come last: they hold all configs anyway,
 /// and may fail together. Members to which the host cannot connect are left out.

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::internal::ANNOUNCED_SECTION;
+
 use super::{ClusterContext, Configs, Output, placement};
 use crate::context::{Context, Report};
 use crate::frame::Channel;
@@ -219,11 +221,12 @@ impl Configs {
         if own.is_aboard() {
             listed.wanted = 1;
         }
-        Holders {
-            listed,
-            local: Candidates { nodes: placement::local_subscribers(cluster.state, own), wanted },
-            replicas: reachable.take(ctx.settings.configs.offer_neighbors).collect(),
+        let mut replicas: Vec<NodeId> = reachable.take(ctx.settings.configs.offer_neighbors).collect();
+        // A site also needs the announcements of a member whose roles publish no services, such as a voter.
+        if self.own_config.kinds().any(|kind| kind.as_str() == ANNOUNCED_SECTION) {
+            replicas.extend(placement::other_local_subscribers(cluster.state, own).into_iter().filter(|&node| cluster.reachable(node)));
         }
+        Holders { listed, local: Candidates { nodes: placement::local_subscribers(cluster.state, own), wanted }, replicas }
     }
 
     /// Asks subscribers and replicas for the highest version of the node's own config. If the disk was lost or rolled

@@ -6,8 +6,10 @@ use std::time::Duration;
 use hivemind_core::ids::{ClusterId, SectionKind};
 use hivemind_core::wire::access::{Label, NodePermissions, RolePermissions};
 use hivemind_node::certificates::CertificateAuthority;
+use hivemind_node::client::{HttpClient, HttpSettings};
+use hivemind_node::http::HttpListener;
 use hivemind_node::{
-    InstalledRole, JoinError, JoinToken, JoinTokenRequest, MembershipError, Node, NodeName, NodeStartError, Section, Seed, Service,
+    Grants, InstalledRole, JoinError, JoinToken, JoinTokenRequest, MembershipError, Node, NodeName, NodeStartError, Section, Seed, Service,
     ServiceInstance, ServiceSection, Services, SiteName, View,
 };
 use hivemind_test_support::cluster::{Cluster, in_folder};
@@ -61,6 +63,43 @@ async fn a_node_is_in_the_site_that_its_token_fixes() {
     hivemind_node::enroll::enroll(&folder.path().join("web2"), &token, &NodeName::new("web2").unwrap(), &[], false).await.unwrap();
     let web2 = within("web2 starts", node("web2").site(rome).start()).await.unwrap();
     within("web2 joins in oslo", web2.handle().wait_for_view(|view| view.site() == Some("oslo"))).await.unwrap();
+}
+
+#[tokio::test]
+async fn both_clients_register_without_the_voters_on_a_node_that_publishes_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = Cluster::with_enrollment(Duration::from_hours(24)).await;
+    let credential = cluster.voter.create_credential(Label::new("radar").unwrap(), None, Grants::everything()).await.unwrap();
+    let roles = vec![RolePermissions::unrestricted(SectionKind::new("observer").unwrap())];
+    let token = cluster.token(NodePermissions { roles, voter: false, grants: Grants::everything() }, 2).await;
+    let in_site = |name| in_folder(&folder.path().join(name), name).token(token.clone()).site(SiteName::new("bergen").unwrap());
+    let (services, mut list) = watch_services();
+    let reader = within("the reader starts", in_site("reader").role(services).start()).await.unwrap();
+    let plain = within("the plain node starts", in_site("plain").start()).await.unwrap();
+    for node in [&reader, &plain] {
+        let is_ready = |view: &View| view.members().count() == 3 && !view.condition.incomplete;
+        within("it knows its site", node.handle().wait_for_view(is_ready)).await.unwrap();
+    }
+    let server = HttpListener::bind(hivemind_test_support::cluster::loopback()).unwrap().serve(plain.handle().clone());
+    let endpoints = vec![format!("http://{}", server.local_addr())];
+    let http = HttpClient::new(&HttpSettings { endpoints, ca_file: None, credential: Some(credential.secret.line().into()) }).unwrap();
+
+    cluster.voter.stop().await;
+    for client in [plain.region("global"), http.region("global")] {
+        let announced = async {
+            loop {
+                match client.register("radar", "one", "localhost:5000").await {
+                    // The node has not found out yet that it is cut off.
+                    Err(error) if error.is_temporary() => {}
+                    result => return result,
+                }
+            }
+        };
+        let registration = within("it is announced", announced).await.unwrap();
+        within("the site serves it", list.wait_for(|list| list.len() == 1)).await.unwrap();
+        registration.end().await.unwrap();
+        within("the site forgets it", list.wait_for(Vec::is_empty)).await.unwrap();
+    }
 }
 
 #[tokio::test]

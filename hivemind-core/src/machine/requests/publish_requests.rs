@@ -61,7 +61,7 @@ pub(crate) fn remove_undeclared(roles: &[RoleSpec], configs: &mut Configs, ctx: 
 }
 
 fn is_declared(kind: &SectionKind, roles: &[RoleSpec]) -> bool {
-    roles.iter().any(|role| role.publishes.contains(kind) || (kind.as_str() == ANNOUNCED_SECTION && !role.publishes.is_empty()))
+    kind.as_str() == ANNOUNCED_SECTION || roles.iter().any(|role| role.publishes.contains(kind))
 }
 
 fn check_sections(sections: &[Section], roles: &[RoleSpec]) -> Result<(), PublishError> {

@@ -1,6 +1,6 @@
 //! Reads the [announcements](crate::handle::announcements) in the configs of this node's site.
 //!
-//! A reader cannot check the grants of their callers, and need not: a notice only adds instances to its own host, as a host file can.
+//! A notice adds instances only to its own host, whatever its endpoints say.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,7 +61,8 @@ impl Announced {
             changed.extend(self.sections.remove(&node).iter().flat_map(|former| former.keys(|_| true)));
             if let Some((host, section)) = host.zip(section) {
                 // Only a member that lies publishes an invalid section.
-                let notices = serde_json::from_slice(&section.body).unwrap_or_default();
+                let mut notices: Notices = serde_json::from_slice(&section.body).unwrap_or_default();
+                notices.retain(|key, _| section::may_announce(node, key, view));
                 let new = HostNotices { host: host.name.clone(), encoded: section.body.clone(), notices };
                 changed.extend(new.keys(|_| true));
                 self.sections.insert(node, new);

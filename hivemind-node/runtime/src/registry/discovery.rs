@@ -411,7 +411,7 @@ mod tests {
     use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
     use hivemind_sections::catalog::CatalogHost;
     use hivemind_sections::{Registration, ServiceInstances};
-    use hivemind_types::testing::fixture::{add, apply, id, in_site, named_member, view_of};
+    use hivemind_types::testing::fixture::{add, apply, id, in_site, named_member, role, view_of};
 
     use super::*;
 
@@ -638,7 +638,8 @@ mod tests {
 
     /// The reader `web1` and `web2` are in one site, and `web3` is in another one.
     fn with_sites() -> Cluster {
-        let members = [(1, "bergen"), (2, "bergen"), (3, "oslo")].map(|(counter, site)| in_site(member(counter), site, false));
+        let members = [(1, "bergen"), (2, "bergen"), (3, "oslo")]
+            .map(|(counter, site)| in_site(MemberInfo { roles: vec![role("host", &["service"], &[])], ..member(counter) }, site, false));
         Cluster { view: view_of(members), ..Cluster::new() }
     }
 
@@ -677,6 +678,11 @@ mod tests {
         assert!(cluster.instances().is_empty());
         cluster.announce(1, Some("web2:82"), None);
         assert_eq!(cluster.instances(), ["dm web1 192.0.2.1:82 x"]);
+
+        let without_rights = MemberInfo { roles: Vec::new(), grants: Default::default(), ..member(4) };
+        add(&mut cluster.view.cluster_state, in_site(without_rights, "bergen", false));
+        cluster.announce(4, Some("localhost:83"), None);
+        assert_eq!(cluster.instances().len(), 1);
     }
 
     #[test]

@@ -86,13 +86,17 @@ impl Keeper {
     async fn save_and_publish(&self) -> Result<(), String> {
         let node = &self.node;
         let entries = node.announcements.entries.borrow().to_save();
-        let body = section::encode(&node.announcements.entries.borrow().notices());
+        let mut body = section::encode(&node.announcements.entries.borrow().notices());
         if let Some(file) = self.file.clone().filter(|file| !entries.is_empty() || file.exists()) {
             let saved = SavedEntries { started: Timestamp(node.wall_time().0.saturating_sub(uptime_ms(node))), entries };
             let written = spawn_blocking(move || write(&file, &saved).map_err(|error| format!("{}: {error}", file.display()))).await;
             written.map_err(|error| error.to_string())??;
         }
         let published = node.query(|machine| machine.own_section(&section::kind())).await.map_err(|error| error.to_string())?;
+        // The readers get the config of such a host only while it has the section, so they would miss its removal.
+        if body.is_empty() && published.is_some() && !node.view().is_some_and(|view| section::publishes_services(view.node, &view)) {
+            body = "{}".into();
+        }
         if published.unwrap_or_default() != body {
             node.publish(vec![Section { kind: section::kind(), body }]).await.map_err(|error| error.to_string())?;
             node.announcements.published.send_replace(());

@@ -26,7 +26,6 @@ use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
 use hivemind_records::internal::check_registry_key;
-use hivemind_sections::{Section as _, ServiceSection};
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::{RwLock, watch};
 use tokio::time::timeout;
@@ -104,11 +103,9 @@ impl<'a> Announcements<'a> {
         });
     }
 
-    /// Whether the host has a site whose readers get its config, and understand the section.
+    /// Whether the host has a site whose readers understand the section.
     pub fn are_possible(self) -> bool {
-        let Some(view) = self.node.view() else { return false };
-        let publishes_services = view.member(view.node).is_some_and(|own| own.publishes(&ServiceSection::kind()));
-        view.site().is_some() && publishes_services && view.cluster_state.has_feature(V0_1_3)
+        self.node.view().is_some_and(|view| view.site().is_some() && view.cluster_state.has_feature(V0_1_3))
     }
 
     /// Whether a read of the registry can find nothing but the entries of this host.
@@ -132,7 +129,7 @@ impl<'a> Announcements<'a> {
         let shared = &self.node.announcements;
         let view = self.node.view().ok_or(ClientError::Unavailable)?;
         let entry = Entry::from_body(&record.body);
-        let public = record.lifetime_ms.and(entry.as_ref()).and_then(|entry| section::public_form(entry, &view));
+        let public = record.lifetime_ms.and(entry.as_ref()).and_then(|entry| section::public_form(&record.subject, entry, &view));
         let known = shared.entries.borrow().all().get(&record.subject).filter(|known| !known.is_refused()).cloned();
         let is_announceable = match (&known, record.expected) {
             // The voters know neither a tag nor an entry that waits.

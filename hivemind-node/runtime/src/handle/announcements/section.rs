@@ -6,11 +6,15 @@ use std::net::{IpAddr, SocketAddr};
 use bytes::Bytes;
 use hivemind_api::registry::entry::IGNORE_DNS_PROBLEMS;
 use hivemind_api::registry::{Endpoint, Entry};
-use hivemind_core::ids::{NodeName, SectionKind};
+use hivemind_core::ids::{NodeId, NodeName, SectionKind};
 use hivemind_core::regions::{Record, Revision, Subject};
 use hivemind_core::view::View;
+use hivemind_core::wire::grants::Right;
+use hivemind_core::wire::region::RegionName;
+use hivemind_records::access::AccessRules;
+use hivemind_records::internal::check_registry_key;
 use hivemind_sections::dns_names::parse_label;
-use hivemind_sections::{HostSection, Section as _};
+use hivemind_sections::{HostSection, Section as _, ServiceSection};
 use hivemind_types::internal::ANNOUNCED_SECTION;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -40,6 +44,20 @@ impl Notice {
     }
 }
 
+pub(super) fn publishes_services(host: NodeId, view: &View) -> bool {
+    view.cluster_state.member(host).is_some_and(|host| host.publishes(&ServiceSection::kind()))
+}
+
+/// Whether the notice of a host counts. A reader cannot check the rights of its caller, so the host must be able to add this instance by
+/// itself: with a host file, or with its own grants.
+pub(crate) fn may_announce(host: NodeId, key: &Subject, view: &View) -> bool {
+    if publishes_services(host, view) {
+        return true;
+    }
+    let rules = AccessRules::of(&view.cluster_state).for_region(RegionName::GLOBAL);
+    rules.access(host, None).is_some_and(|access| check_registry_key(&access, Right::Write, key.as_str()).is_ok())
+}
+
 pub(crate) fn kind() -> SectionKind {
     SectionKind::new(ANNOUNCED_SECTION).expect("a valid kind")
 }
@@ -51,8 +69,8 @@ pub(super) fn encode(notices: &Notices) -> Bytes {
 
 /// What DNS servers and proxies need of an entry. A config can be read without a grant, so this lacks passwords, paths and further fields.
 /// `None` unless the entry is registered on the host of this view, and all its endpoints are there.
-pub(super) fn public_form(entry: &Entry, view: &View) -> Option<String> {
-    if entry.member()? != view.member(view.node)?.name {
+pub(super) fn public_form(key: &Subject, entry: &Entry, view: &View) -> Option<String> {
+    if entry.member()? != view.member(view.node)?.name || !may_announce(view.node, key, view) {
         return None;
     }
     let mut endpoints = Map::new();
