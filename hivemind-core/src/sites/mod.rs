@@ -145,6 +145,9 @@ impl Sites {
         if state.raft_members().contains_key(&ctx.node) && state.site_of(node).is_some() {
             self.contacts.record(node, ctx.now.time);
         }
+        if self.is_uplink_down() && state.is_voter(node) {
+            self.uplink.handle_frame(node);
+        }
     }
 
     /// `is_departure`: the event says that an ephemeral host is gone.

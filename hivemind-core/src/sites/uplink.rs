@@ -40,6 +40,8 @@ pub(super) struct Uplink {
     unanswered: usize,
     /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off from the others.
     leaderless: usize,
+    /// Whether a voter was tried out of turn since the last answer.
+    has_jumped: bool,
     /// When the last keepalive was sent. `None`: the next one is due at once.
     sent_at: Option<Time>,
     /// The used members that were named over the current connection, and when.
@@ -105,6 +107,17 @@ impl Uplink {
         voters.get(next).or(voters.first()).copied()
     }
 
+    /// After an outage, the first voter that is heard gets the next keepalive, because any other would cost a handshake. That happens only
+    /// once, since this voter may not hear the ship.
+    pub(super) fn handle_frame(&mut self, voter: NodeId) {
+        if self.failed_voters() > 0 && !self.has_jumped && self.target != Some(voter) {
+            self.has_jumped = true;
+            self.target = Some(voter);
+            self.unanswered = self.failed_voters() * ATTEMPTS + 1;
+            self.sent_at = None;
+        }
+    }
+
     pub(super) fn handle_ack(&mut self, voter: NodeId, is_degraded: bool) {
         if self.target == Some(voter) {
             // An announcement may have been lost meanwhile.
@@ -114,6 +127,7 @@ impl Uplink {
             self.is_connected = true;
             self.is_target_degraded = is_degraded;
             self.unanswered = 0;
+            self.has_jumped = false;
         } else if self.target.is_some() && !self.is_connected {
             // The handshake took long. Another keepalive tells the voters which of them has the last word.
             *self = Uplink { target: Some(voter), ..Uplink::default() };

@@ -15,7 +15,7 @@ use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refus
 use super::connection_table::DialTarget;
 use super::path_probe::wait_for_path;
 use super::stats::{ConnectionRefusal, DiscardReason};
-use super::uplink_pace::{PeerKind, UplinkDial, UplinkPace};
+use super::uplink_pace::{PeerKind, UplinkDial};
 use super::{HandshakeLimit, PeerPriority, Shared, TransportEvent};
 
 /// Server name in the TLS handshake. It is ignored, because nodes are identified by their keys.
@@ -163,12 +163,25 @@ async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial) -> Result<Est
     if !shared.uplink_pace().take_dial(dial) {
         return Err(ConnectionRefusal::Handshake);
     }
-    if !shared.uplink_pace().take_blind_handshake(dial) {
+    let started = Instant::now();
+    let is_blind = shared.uplink_pace().take_blind_handshake(dial, shared.started_at.elapsed());
+    if !is_blind {
         probe_path(shared, dial.address, Some(dial)).await.inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
+    }
+    let follows_silence = shared.uplink_pace().has_met_silence(PeerKind::Voter);
+    // Only a voter ends the outage, so it goes first.
+    if follows_silence && dial.kind == PeerKind::Minor && shared.uplink_pace().has_met_silence(PeerKind::Minor) {
+        tokio::time::sleep(shared.settings.handshake_timeout).await;
+    }
+    // All dials of an outage get their answers together, but one connection is enough. The frames of the others were only attempts to
+    // reach any voter, and their handshakes would fill the first seconds of the contact.
+    let _turn = if follows_silence { Some(shared.first_handshake.lock().await) } else { None };
+    if shared.uplink_pace().is_superfluous(dial, started) {
+        return Err(ConnectionRefusal::Handshake);
     }
     let result = shake_hands(shared, &dial.target, dial.address).await;
     match &result {
-        Ok(_) => *shared.uplink_pace() = UplinkPace::default(),
+        Ok(_) => shared.uplink_pace().on_connected(is_blind),
         Err(reason) => shared.uplink_pace().on_failed_handshake(dial, *reason),
     }
     result

@@ -24,7 +24,11 @@ const MINOR_PROBE_INTERVAL: Duration = Duration::from_secs(8);
 const PROBE_BURST: u32 = 8;
 /// The time between two handshakes without an answered probe. A firewall may drop only the probes.
 const BLIND_INTERVAL: Duration = Duration::from_mins(10);
-const REFUSED_INTERVAL: Duration = Duration::from_mins(2);
+/// For this time after its start, a host expects a working link, and saves the round trip of a probe.
+const START_TIME: Duration = Duration::from_secs(5);
+/// After the first handshake, the protocol needs this time to notice that the link has returned.
+const RETURN_TIME: Duration = Duration::from_secs(2);
+const REFUSED_INTERVAL: Duration = Duration::from_mins(3);
 /// This many handshakes that fail without a reason count as a refusal. The path may be too narrow for their packets.
 const MAX_FAILURES: u32 = 4;
 /// If this many voters refuse the certificate or the version, the others will do so too.
@@ -52,7 +56,14 @@ pub(super) struct UplinkPace {
     /// When the whole [`PROBE_BURST`] is available again.
     probes_restored_at: Option<Instant>,
     minor_probes_restored_at: Option<Instant>,
+    /// The time of the last blind handshake, or else of the first dial since the last connection.
     blind_at: Option<Instant>,
+    /// Whether a handshake has passed although probes did not.
+    are_probes_dropped: bool,
+    /// When the first handshake after the last silence has succeeded.
+    returned_at: Option<Instant>,
+    /// The kinds of peers of which one has not answered its probes.
+    silent: HashSet<PeerKind>,
     /// The failed handshakes with each target, at each of its addresses.
     failures: HashMap<UplinkDial, u32>,
     /// The voters that refuse the certificate or the version.
@@ -66,17 +77,18 @@ impl UplinkPace {
     pub(super) fn take_dial(&mut self, dial: UplinkDial) -> bool {
         let has_refused = self.failures.get(&dial).is_some_and(|failures| *failures >= MAX_FAILURES);
         let expects_refusal = has_refused || dial.kind == PeerKind::Minor || self.refusing_voters.len() >= AGREEING_VOTERS;
-        let interval = if dial.kind == PeerKind::Voter { REFUSED_INTERVAL } else { REFUSED_INTERVAL * 4 };
+        let interval = if dial.kind == PeerKind::Voter { REFUSED_INTERVAL } else { REFUSED_INTERVAL * 3 };
         !expects_refusal || self.refused_at.get_mut(&dial.kind).is_none_or(|last| take_turn(last, interval))
     }
 
     /// Whether a handshake may start without a probe. If so, it counts.
-    pub(super) fn take_blind_handshake(&mut self, dial: UplinkDial) -> bool {
-        if dial.kind == PeerKind::Minor {
+    pub(super) fn take_blind_handshake(&mut self, dial: UplinkDial, uptime: Duration) -> bool {
+        if dial.kind == PeerKind::Minor && !self.are_probes_dropped {
             return false;
         }
         let is_first = self.blind_at.is_none();
-        take_turn(self.blind_at.get_or_insert_with(Instant::now), BLIND_INTERVAL) || is_first
+        let is_due = take_turn(self.blind_at.get_or_insert_with(Instant::now), BLIND_INTERVAL);
+        is_due || (is_first && (self.are_probes_dropped || uptime < START_TIME))
     }
 
     /// Whether a probe may be sent. If so, it counts.
@@ -91,12 +103,35 @@ impl UplinkPace {
     /// The link may have failed during the earlier handshakes with this target, so these say nothing about it.
     pub(super) fn on_silence(&mut self, dial: UplinkDial) {
         self.failures.remove(&dial);
+        self.silent.insert(dial.kind);
+    }
+
+    /// Whether such a peer has not answered its probes since the last handshake.
+    pub(super) fn has_met_silence(&self, kind: PeerKind) -> bool {
+        self.silent.contains(&kind)
+    }
+
+    /// Whether a dial that began at this time was only an attempt to reach the shore, and another one has got the answer.
+    pub(super) fn is_superfluous(&self, dial: UplinkDial, started: Instant) -> bool {
+        let is_refused = !self.refusing_voters.is_empty() && self.refused_at.get(&dial.kind).is_some_and(|at| *at > started);
+        is_refused || self.returned_at.is_some_and(|at| started < at + RETURN_TIME)
+    }
+
+    pub(super) fn on_connected(&mut self, was_blind: bool) {
+        let follows_silence = self.has_met_silence(PeerKind::Voter);
+        *self = UplinkPace {
+            returned_at: if follows_silence { Some(Instant::now()) } else { self.returned_at },
+            are_probes_dropped: was_blind && (follows_silence || self.are_probes_dropped),
+            ..UplinkPace::default()
+        };
     }
 
     pub(super) fn on_failed_handshake(&mut self, dial: UplinkDial, reason: ConnectionRefusal) {
         let now = Instant::now();
         if dial.kind == PeerKind::Voter && matches!(reason, ConnectionRefusal::OtherCa | ConnectionRefusal::OtherVersion) {
             self.refusing_voters.insert(dial.target);
+            // Most seeds are voters.
+            self.failures.insert(UplinkDial { target: DialTarget::Address(dial.address), kind: PeerKind::Seed, ..dial }, MAX_FAILURES);
             for kind in [PeerKind::Seed, PeerKind::Minor] {
                 self.refused_at.entry(kind).or_insert(now);
             }
@@ -160,7 +195,7 @@ mod tests {
             let probed: Vec<u8> = (0..20).rev().filter(|number| pace.take_probe(dial(*number))).collect();
             assert!(probed.iter().any(|number| dial(*number).kind == PeerKind::Voter));
             bytes += PROBE_BYTES * probed.len() as u32;
-            if pace.take_blind_handshake(dial(0)) {
+            if pace.take_blind_handshake(dial(0), Duration::ZERO) {
                 bytes += HANDSHAKE_BYTES;
             }
             tokio::time::advance(Duration::from_secs(1)).await;
@@ -180,7 +215,7 @@ mod tests {
                 }
                 tokio::time::advance(Duration::from_secs(1)).await;
             }
-            assert!((BYTES_PER_HOUR / 2..BYTES_PER_HOUR).contains(&bytes), "{bytes}");
+            assert!((BYTES_PER_HOUR / 4..BYTES_PER_HOUR).contains(&bytes), "{bytes}");
             assert!(pace.take_dial(dial(0)));
         }
     }

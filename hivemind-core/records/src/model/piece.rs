@@ -1,4 +1,4 @@
-//! What is large crosses a link in pieces. One piece is under way at a time, so a cut of the link wastes at most one.
+//! What is large crosses a link in pieces. Each is confirmed by itself, so a cut of the link wastes only those under way.
 
 use std::time::Duration;
 
@@ -86,11 +86,11 @@ impl PieceSize {
 
     /// A piece of this size has crossed in this time, including its confirmation.
     pub fn confirmed(&mut self, bytes: u64, took: Duration) {
-        // That piece has mostly waited for the link to return.
+        self.round_trip = self.round_trip.min(took);
+        // That piece may have waited for the link to return.
         if std::mem::take(&mut self.has_failed) {
             return;
         }
-        self.round_trip = self.round_trip.min(took);
         let wanted = PIECE_TIME + self.round_trip;
         let scaled = |bytes: u64| bytes * wanted.as_millis() as u64 / (took.as_millis() as u64).max(1);
         let next = if took > wanted {

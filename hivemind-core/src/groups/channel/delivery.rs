@@ -22,6 +22,11 @@ use crate::time::Time;
 
 /// No request lasts longer, whatever the voters say about its progress.
 pub(crate) const MAX_REQUEST_TIME: Duration = Duration::from_mins(10);
+/// From this round trip on, the bytes on a link cost more than their compression.
+pub(super) const FAR_AWAY: Duration = Duration::from_millis(200);
+/// The other hosts of a ship can fill its link for this time, before the round trip of this one shows that. A request that took it for
+/// silence would add a handshake with each other voter.
+const SHARED_LINK_DELAY: Duration = Duration::from_secs(3);
 /// Inquiries about an old request become rarer, by up to this time.
 const MAX_INQUIRY_PAUSE: Duration = Duration::from_millis(750);
 /// On a busy link, a voter is silent only after this many inquiries.
@@ -46,6 +51,8 @@ pub(super) struct Delivery {
     /// Whether an inquiry is on its way behind large frames.
     is_behind_bulk: bool,
     refusals: u32,
+    /// [`SHARED_LINK_DELAY`], if the request has crossed the slow link of a ship.
+    slack: Duration,
     /// Whether the timeout has started again, because this node was paused.
     was_paused: bool,
 }
@@ -81,13 +88,14 @@ impl Delivery {
             unanswered: 0,
             is_behind_bulk: false,
             refusals: 0,
+            slack: Duration::ZERO,
             was_paused: false,
         }
     }
 
     pub(super) fn deadline(&self, ctx: &Context<'_>) -> Time {
         let round_trip = self.voter.map_or(Duration::ZERO, |voter| ctx.link(voter).round_trip);
-        (self.progress_at + ctx.settings.raft.proposal_timeout + round_trip * 4).min(self.started_at + MAX_REQUEST_TIME)
+        (self.progress_at + ctx.settings.raft.proposal_timeout + round_trip * 4 + self.slack).min(self.started_at + MAX_REQUEST_TIME)
     }
 
     /// Whether the deadline has passed. A pause of this node says nothing about the voters, so the request gets one more chance.
@@ -116,6 +124,10 @@ impl Delivery {
         self.unanswered = 0;
         self.is_behind_bulk = false;
         self.due_at = ctx.now.time + patience + response_time(voter, ctx);
+        if ctx.timers.links.home_voter == Some(voter) && ctx.link(voter).round_trip >= FAR_AWAY {
+            self.slack = SHARED_LINK_DELAY;
+            self.due_at = self.due_at + self.slack;
+        }
     }
 
     /// The voter cannot decide now, or there is none to ask.

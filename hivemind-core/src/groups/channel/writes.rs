@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use super::delivery::{Delivery, Finding, Step};
+use super::delivery::{Delivery, FAR_AWAY, Finding, Step};
 use super::gathering::Gathering;
 use super::message::{ChannelMessage as _, own_id, wrap};
 use super::voter_choice::Voters;
@@ -37,8 +37,6 @@ const MAX_BATCH_BYTES: usize = 256 << 10;
 const MAX_OPEN_BYTES: usize = 2 << 20;
 /// A command that has waited this long for room is refused as busy.
 const MAX_WAITING_TIME: Duration = Duration::from_secs(60);
-/// From this round trip on, the bytes on a link cost more than their compression.
-const FAR_AWAY: Duration = Duration::from_millis(200);
 /// See [`Call::is_patient`].
 const PATIENCE: Duration = Duration::from_secs(15);
 /// A voter that knows no inquiries gets a millisecond more for each this many bytes.

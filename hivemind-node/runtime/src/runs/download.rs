@@ -4,6 +4,7 @@
 //! continue. A host first claims the turn, and then asks the others once more. Of two that claim it together, at least one sees the
 //! other and gives way. A failed request ends the turn, so a host with a broken link holds up no other.
 
+use std::collections::VecDeque;
 use std::future::pending;
 use std::io;
 use std::sync::Arc;
@@ -11,12 +12,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_client::internal::{Requests as _, cross, requests};
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_client::{ClientError, Consistency};
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::PieceSize;
+use hivemind_records::internal::{Piece, PieceSize};
 use hivemind_supervisor::Backoff;
 use thiserror::Error;
 use tokio::sync::watch;
@@ -105,15 +106,33 @@ impl Download<'_> {
         Ok(())
     }
 
+    /// Two pieces are under way, so the link does not idle between them. Each contact has fixed costs, and fewer contacts save bytes.
     async fn take_turn(&mut self) -> Result<(), DownloadError> {
-        let region = self.node.region(RegionName::GLOBAL);
         let start = Instant::now();
-        while self.missing() > 0 && start.elapsed() < TURN_TIME {
-            let max = self.size.bytes().min(self.missing());
-            let request = region.read(requests::ReadRunFile { id: self.file.offer.id, offset: self.length(), max }, Consistency::Stale);
-            match cross(&mut self.size, max, request).await {
-                Ok(bytes) => self.append(bytes).await?,
+        let total = self.file.signed.bytes();
+        let mut requested = self.length();
+        let mut reads = VecDeque::new();
+        loop {
+            // The smallest piece only finds out whether the link works.
+            let wanted = if self.size.bytes() > Piece::MIN_BYTES { 2 } else { 1 };
+            while reads.len() < wanted && requested < total && start.elapsed() < TURN_TIME {
+                let max = self.size.bytes().min(total - requested);
+                let request = requests::ReadRunFile { id: self.file.offer.id, offset: requested, max };
+                let region = self.node.region(RegionName::GLOBAL);
+                // Not supervised: it is one request with a deadline, and the next turn repeats it.
+                let read = tokio::spawn(async move { region.read(request, Consistency::Stale).await });
+                reads.push_back((requested, Instant::now(), read));
+                requested += max;
+            }
+            // After a short piece, the next one would leave a hole.
+            let Some((_, asked_at, read)) = reads.pop_front().filter(|(offset, ..)| *offset == self.length()) else { break };
+            match read.await.unwrap_or(Err(ClientError::Unavailable)) {
+                Ok(bytes) => {
+                    self.size.confirmed(bytes.len() as u64, asked_at.elapsed());
+                    self.append(bytes).await?;
+                }
                 Err(error) if can_pass(&error) => {
+                    self.size.failed();
                     self.file.has_turn.store(false, Ordering::SeqCst);
                     sleep(PAUSES.delay_after(1)).await;
                     break;
