@@ -222,6 +222,7 @@ fn a_narrowed_grant_sets_only_the_other_subjects_aside_and_an_eviction_names_the
     let (voter, voter_daemon) = Host::first_voter();
     run(&voter, "stream create engine").success();
     let sensor = credential(&voter, "sensor", &["--grant", "append global/engine/aurora", "--grant", "append global/engine/other"]);
+    assert!(run(&voter, &format!("stream show engine {sensor}")).stderr.contains("read global/engine"));
     // The tool sends an `Idempotency-Key`.
     voter.hivemind_with_input(&format!("stream append engine aurora.speed {sensor}").split(' ').collect::<Vec<_>>(), "direct").success();
     let host = Host::new();

@@ -251,7 +251,11 @@ impl Sender {
             self.round = run.len() / 2;
             return Ok(());
         }
-        self.queue.run(move |store| store.refuse(&run, &error.to_string())).await
+        let reason = match error {
+            Refusal::Denied(AccessError::UnknownCredential) => format!("{error}; a rotation without an overlap has the same effect"),
+            _ => error.to_string(),
+        };
+        self.queue.run(move |store| store.refuse(&run, &reason)).await
     }
 
     /// Shows what needs an operator.

@@ -105,7 +105,12 @@ async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, stream_name(request)?);
-    let streams = RegionAccess::new(request).streams().await?;
+    let region = RegionAccess::new(request);
+    // The list leaves out such a log, although the client knows it. This query fails with the missing grant.
+    if region.only_appends_to(&name) {
+        region.read(requests::Consumers { stream: name.clone() }).await?;
+    }
+    let streams = region.streams().await?;
     match streams.iter().find(|stream| stream.name == name) {
         Some(stream) => request.respond(&view, &stream_json(stream)),
         None => Err(api_error(Refusal::NoSuchStream { stream: name }.into())),
