@@ -44,6 +44,13 @@ struct Hello {
     lacking: Vec<FeatureName>,
 }
 
+impl Hello {
+    fn may_be_aboard(&self, state: &ClusterState) -> bool {
+        let omits_site = self.lacking.iter().any(|feature| feature.as_str() == V0_1_3);
+        self.ship.is_some() || (omits_site && state.members().values().any(|member| member.site().is_some()))
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Cause {
     /// It lacks an enabled feature.
@@ -58,7 +65,7 @@ enum Cause {
 
 #[derive(Debug)]
 struct RefusedHost {
-    ship: String,
+    ship: Option<String>,
     cause: Cause,
     first_at: Time,
     last_at: Time,
@@ -76,7 +83,8 @@ impl RefusedShips {
     /// See [`MachineInput::Connected`](crate::machine::MachineInput::Connected).
     pub(crate) fn on_connected(&mut self, peer: PublicKey, features: &BTreeSet<FeatureName>, settings: &Settings) {
         let lacking = settings.features.difference(features).filter(|feature| !feature.declares_location());
-        let hello = Hello { ship: declared_ship(features), lacking: lacking.cloned().collect() };
+        let ship = Location::declared_in(features).filter(|location| location.is_behind_nat).map(|location| location.site.to_string());
+        let hello = Hello { ship, lacking: lacking.cloned().collect() };
         if hello.ship.is_some() || !hello.lacking.is_empty() || self.hellos.get(&peer).is_some() {
             self.hellos.insert(peer, hello);
         }
@@ -85,7 +93,7 @@ impl RefusedShips {
     /// See [`MachineInput::Distrusted`](crate::machine::MachineInput::Distrusted).
     pub(crate) fn on_distrusted(&mut self, peer: PublicKey, state: &ClusterState, now: Time) {
         if let Some(ship) = state.member_by_key(&peer).and_then(|member| member.site()) {
-            self.record(peer, ship, Cause::Certificate, now);
+            self.record(peer, Some(ship), Cause::Certificate, now);
         }
     }
 
@@ -125,39 +133,37 @@ impl RefusedShips {
         let features = self.missing_features(&peer, header.from, state, ctx.settings);
         if !features.is_empty() {
             if let Some(ship) = state.site_of(header.from) {
-                self.record(peer, ship, Cause::Version, ctx.now.time);
+                self.record(peer, Some(ship), Cause::Version, ctx.now.time);
                 self.notify(peer, ControlRefusal::MissingFeatures { features }, ctx);
             }
             return true;
         }
 
-        let is_behind = header.epoch.history() < state.epoch().history();
-        if !is_behind && !header.from.is_none() {
+        if header.epoch.history() == state.epoch().history() {
             return false;
         }
         if let Some(member) = state.member_by_key(&peer) {
-            if is_behind && let Some(ship) = declared_ship(&member.features) {
-                self.record(peer, &ship, Cause::FormerGeneration, ctx.now.time);
+            if member.is_aboard() {
+                self.record(peer, member.site(), Cause::FormerGeneration, ctx.now.time);
             }
             return false;
         }
-        let ship = if is_behind { hello.ship.clone() } else { ship_of_old_joiner(&frame.message, state) };
-        let Some(ship) = ship else { return false };
-        let is_out_of_scope = !state.is_full() && state.is_member(header.from);
-        if is_out_of_scope || is_decided() {
+        let is_known = state.absent_by_key(&peer).is_some() || (!state.is_full() && state.is_member(header.from));
+        if is_known || !hello.may_be_aboard(state) || is_decided() {
             self.hosts.remove(&peer);
             return false;
         }
-        self.record(peer, &ship, Cause::Forgotten, ctx.now.time);
+        let ship = hello.ship.clone();
+        self.record(peer, ship.as_deref(), Cause::Forgotten, ctx.now.time);
         self.notify(peer, ControlRefusal::NotEnrolled, ctx);
         true
     }
 
-    fn record(&mut self, peer: PublicKey, ship: &str, cause: Cause, now: Time) {
+    fn record(&mut self, peer: PublicKey, ship: Option<&str>, cause: Cause, now: Time) {
         if let Some(host) = self.hosts.get_mut(&peer).filter(|host| host.cause == cause) {
             host.last_at = now;
         } else if self.hosts.len() < MAX_PEERS {
-            self.hosts.insert(peer, RefusedHost { ship: ship.to_owned(), cause, first_at: now, last_at: now, next_notice: now });
+            self.hosts.insert(peer, RefusedHost { ship: ship.map(str::to_owned), cause, first_at: now, last_at: now, next_notice: now });
         }
     }
 
@@ -183,10 +189,14 @@ impl RefusedShips {
 
     /// One finding for each ship and cause.
     pub(crate) fn findings(&self, state: &ClusterState) -> Vec<Finding> {
-        let mut ships: BTreeMap<(&str, Cause), Vec<&str>> = BTreeMap::new();
+        // A host that a slice lacks may only have another id.
+        if !state.is_full() {
+            return Vec::new();
+        }
+        let mut ships: BTreeMap<(Option<&str>, Cause), Vec<&str>> = BTreeMap::new();
         for (key, host) in &self.hosts {
             if host.cause != Cause::FormerGeneration || host.last_at.since(host.first_at) >= FOLLOW_TIME {
-                let names = ships.entry((host.ship.as_str(), host.cause)).or_default();
+                let names = ships.entry((host.ship.as_deref(), host.cause)).or_default();
                 names.extend(state.member_by_key(key).map(|member| member.name.as_str()));
             }
         }
@@ -194,20 +204,14 @@ impl RefusedShips {
     }
 }
 
-fn declared_ship(features: &BTreeSet<FeatureName>) -> Option<String> {
-    Location::declared_in(features).filter(|location| location.is_behind_nat).map(|location| location.site.to_string())
-}
-
-/// Version 0.1.2 names its ship only when it has followed a recovery, and requests to join again. A refusal would stop its daemon.
-fn ship_of_old_joiner(message: &NodeMessage, state: &ClusterState) -> Option<String> {
-    let NodeMessage::Admission(AdmissionMessage::Join(join)) = message else { return None };
-    let request = &join.request;
-    let is_old = request.features.iter().all(|feature| feature.as_str() != V0_1_3);
-    let is_from_before = state.recovery().is_some() && request.previous.is_none_or(|node| node.generation() < state.epoch().generation);
-    if is_old && is_from_before { declared_ship(&request.features) } else { None }
-}
-
-fn describe(ship: &str, cause: Cause, mut names: Vec<&str>) -> Finding {
+fn describe(ship: Option<&str>, cause: Cause, mut names: Vec<&str>) -> Finding {
+    let Some(ship) = ship else {
+        let message = format!(
+            "hosts with an older version, perhaps of a ship, cannot return: {}. If `join` refuses the folder, delete its certificate.pem",
+            cause.advice()
+        );
+        return Finding { kind: cause.kind(), message };
+    };
     names.sort_unstable();
     if names.len() > MAX_NAMED {
         names.truncate(MAX_NAMED);
