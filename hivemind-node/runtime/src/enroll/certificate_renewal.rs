@@ -34,6 +34,8 @@ const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).w
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
 /// A ship without a leader waits this long after the shore has refused it. Each attempt costs tens of kilobytes.
 const REFUSED_DELAY: Duration = Duration::from_mins(15);
+/// It waits this long after an attempt without an answer. A leader or a refused handshake ends the wait.
+const OFFLINE_DELAY: Duration = Duration::from_hours(2);
 const DISTRUST_PROBLEM: &str = "this host does not trust the CA of the voters, because it has missed two rotations or a restore; stop its daemon, \
     and run `hivemind join TOKEN` with a new token. Keep its data folder, which has its queued events";
 
@@ -271,6 +273,9 @@ impl CertificateRenewal {
                             .set_problem(ProblemKind::Certificate, Some(format!("cannot renew the certificate of this host: {error}")));
                     }
                     schedule.failed(Instant::now());
+                    if awaits_link && !missed_rotation && paused_until <= Instant::now() {
+                        schedule.due_at = Instant::now() + OFFLINE_DELAY;
+                    }
                 }
             }
         }
