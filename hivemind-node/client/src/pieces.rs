@@ -86,6 +86,8 @@ impl PageReader {
         loop {
             let mut missing = 0;
             let reply = if matches!(query, Query::Records { wait: true, .. }) && !self.is_behind {
+                // The link may have another speed after the wait.
+                self.size = PieceSize::default();
                 // Instead of many changes, the voter returns a query that does not wait.
                 let (_, link) = client.sender();
                 link.send_query(client, &query, consistency).await?.reply

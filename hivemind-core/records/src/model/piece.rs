@@ -10,8 +10,16 @@ use serde::{Deserialize, Serialize};
 
 use super::limits::MAX_BODY_BYTES;
 
-/// The time for which a piece should occupy its link. With less, a far link would mostly wait for confirmations.
+/// The time for which a single piece should occupy its link. With more, it would overflow the queue of a router, and a cut would waste more.
 const PIECE_TIME: Duration = Duration::from_secs(2);
+/// The same if the next piece is already under way. Then the link does not idle during a confirmation.
+const OVERLAPPING_TIME: Duration = Duration::from_millis(500);
+/// The same on a link that has confirmed pieces for [`STEADY_AFTER`].
+const STEADY_TIME: Duration = Duration::from_secs(3);
+const STEADY_AFTER: Duration = Duration::from_secs(60);
+/// Other traffic delays small pieces just as much. So a piece gets below this size only if it would take more than [`SLOW_TIME`].
+const SMALL_BYTES: u64 = 7 << 10;
+const SLOW_TIME: Duration = Duration::from_secs(5);
 /// A slower confirmation has waited for something else than the distance.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(4);
 /// One confirmation changes the size by at most this factor.
@@ -66,22 +74,42 @@ impl Piece {
 #[derive(Clone, Copy, Debug)]
 pub struct PieceSize {
     bytes: u64,
+    /// The time that a piece should take besides the round trip, until the link is steady.
+    piece_time: Duration,
     /// The time of the quickest confirmation.
     round_trip: Duration,
+    /// The sum of the times of all pieces since the last failure.
+    working_for: Duration,
     /// Whether the last piece has failed. Repetitions can pile up while the link is down, so they must be cheap.
     has_failed: bool,
 }
 
 impl Default for PieceSize {
     fn default() -> Self {
-        PieceSize { bytes: Piece::DEFAULT_BYTES, round_trip: MAX_ROUND_TRIP, has_failed: false }
+        PieceSize {
+            bytes: Piece::DEFAULT_BYTES,
+            piece_time: PIECE_TIME,
+            round_trip: MAX_ROUND_TRIP,
+            working_for: Duration::ZERO,
+            has_failed: false,
+        }
     }
 }
 
 impl PieceSize {
+    /// For a transfer with several pieces under way. It begins like one that has failed, because its first pieces would hide the round trip.
+    pub fn overlapping() -> Self {
+        PieceSize { bytes: SMALL_BYTES, piece_time: OVERLAPPING_TIME, has_failed: true, ..PieceSize::default() }
+    }
+
     /// The maximum size of the next piece.
     pub fn bytes(&self) -> u64 {
         if self.has_failed { Piece::MIN_BYTES } else { self.bytes }
+    }
+
+    /// The time of the quickest confirmation.
+    pub fn round_trip(&self) -> Duration {
+        self.round_trip
     }
 
     /// A piece of this size has crossed in this time, including its confirmation.
@@ -91,22 +119,27 @@ impl PieceSize {
         if std::mem::take(&mut self.has_failed) {
             return;
         }
-        let wanted = PIECE_TIME + self.round_trip;
-        let scaled = |bytes: u64| bytes * wanted.as_millis() as u64 / (took.as_millis() as u64).max(1);
+        self.working_for += took;
+        let wanted = self.round_trip + if self.working_for < STEADY_AFTER { self.piece_time } else { STEADY_TIME };
+        let scaled = |bytes: u64, time: Duration| bytes * time.as_millis() as u64 / (took.as_millis() as u64).max(1);
         let next = if took > wanted {
-            scaled(self.bytes).max(self.bytes / MAX_FACTOR)
+            scaled(self.bytes, wanted).max(self.bytes / MAX_FACTOR)
         } else {
             // A short piece says little about a larger one.
-            scaled(bytes).min(bytes * MAX_FACTOR).max(self.bytes)
+            scaled(bytes, wanted).min(bytes * MAX_FACTOR).max(self.bytes)
         };
-        self.bytes = next.clamp(Piece::MIN_BYTES, Piece::MAX_BYTES);
+        let least = scaled(bytes, SLOW_TIME).clamp(Piece::MIN_BYTES, SMALL_BYTES);
+        self.bytes = next.clamp(least, Piece::MAX_BYTES);
     }
 
     /// A piece got no confirmation. The link may return with another speed.
     pub fn failed(&mut self) {
-        if !self.has_failed {
-            self.bytes = (self.bytes / 2).clamp(Piece::MIN_BYTES, Piece::DEFAULT_BYTES);
+        self.bytes = self.bytes.min(Piece::DEFAULT_BYTES);
+        // The contact may have been too short for one piece of this size.
+        if !self.has_failed && self.working_for.is_zero() {
+            self.bytes = Piece::MIN_BYTES.max(self.bytes / 2);
         }
+        self.working_for = Duration::ZERO;
         self.has_failed = true;
     }
 }
@@ -115,22 +148,32 @@ impl PieceSize {
 mod tests {
     use super::*;
 
-    #[test]
-    fn pieces_follow_the_speed_of_their_link_and_are_small_while_it_is_down() {
-        let mut size = PieceSize::default();
-        for (bytes_per_ms, expected) in [(10_000, Piece::MAX_BYTES..Piece::MAX_BYTES + 1), (1, 1_800..2_200), (16, 30_000..34_000)] {
-            for _ in 0..10 {
-                size.confirmed(size.bytes(), Duration::from_millis(600 + size.bytes() / bytes_per_ms));
-            }
-            assert!(expected.contains(&size.bytes()), "{size:?}");
+    /// The size after some pieces on a link with a round trip of 600 ms.
+    fn settled(size: &mut PieceSize, pieces: usize, bytes_per_ms: u64) -> u64 {
+        for _ in 0..pieces {
+            size.confirmed(size.bytes(), Duration::from_millis(600 + size.bytes() / bytes_per_ms));
         }
+        size.bytes()
+    }
 
-        let before = size.bytes();
-        for _ in 0..5 {
+    #[test]
+    fn pieces_follow_the_speed_of_their_link_and_grow_when_it_is_steady() {
+        let mut size = PieceSize::default();
+        assert_eq!(settled(&mut size, 10, 10_000), Piece::MAX_BYTES);
+        size.failed();
+        assert!((30_000..34_000).contains(&settled(&mut size, 10, 16)), "{size:?}");
+        assert!((46_000..50_000).contains(&settled(&mut size, 40, 16)), "{size:?}");
+        assert!((4_000..5_000).contains(&settled(&mut size, 10, 1)), "{size:?}");
+    }
+
+    #[test]
+    fn pieces_are_tiny_while_the_link_is_down_and_shrink_until_one_fits_in_a_contact() {
+        let mut size = PieceSize::default();
+        for expected in [8 << 10, 4 << 10, 2 << 10] {
+            size.failed();
             size.failed();
             assert_eq!(size.bytes(), Piece::MIN_BYTES);
+            assert_eq!(settled(&mut size, 1, 16), expected);
         }
-        size.confirmed(Piece::MIN_BYTES, Duration::from_secs(7));
-        assert_eq!(size.bytes(), before / 2);
     }
 }

@@ -21,7 +21,7 @@ use hivemind_records::internal::{Piece, PieceSize};
 use hivemind_supervisor::Backoff;
 use thiserror::Error;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::enroll::{FilePeers, Share};
 use crate::handle::NodeHandle;
@@ -29,6 +29,8 @@ use crate::handle::run_files::LocalFile;
 
 /// The pause while another host fetches, or the link is down. It is random, so that two hosts do not give way to each other for ever.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_millis(500)).with_jitter(50, 150);
+/// The number of pieces that are under way from the voters.
+const READS_AT_ONCE: usize = 2;
 /// After this time, a host with the turn asks the others again. One with more of the file may have returned.
 const TURN_TIME: Duration = Duration::from_secs(10);
 /// The pauses between the reports of progress. A long download has a slow link, on which their bytes count.
@@ -66,7 +68,7 @@ pub(super) fn can_pass(error: &ClientError) -> bool {
 /// Returns when the file has its signed length. The executor checks the hash.
 pub(super) async fn fetch(node: &NodeHandle, file: &Arc<LocalFile>) -> Result<(), DownloadError> {
     let (length, lengths) = watch::channel(file.open(node.disk_budget.clone()).await?);
-    let mut download = Download { node, file, length, size: PieceSize::default() };
+    let mut download = Download { node, file, length, size: PieceSize::overlapping() };
     tokio::select! {
         result = download.run() => result,
         () = report_progress(node, file, lengths) => unreachable!("the download has the sender"),
@@ -98,6 +100,8 @@ impl Download<'_> {
             if let Share::Piece(bytes) = share {
                 self.append(bytes).await?;
             } else if !wants_turn {
+                // This host gets the turn only after a failure. Its requests may then pile up before a dead link, so they must be small.
+                self.size.failed();
                 sleep(PAUSES.delay_after(1)).await;
             } else if had_claimed {
                 self.take_turn().await?;
@@ -106,22 +110,30 @@ impl Download<'_> {
         Ok(())
     }
 
-    /// Two pieces are under way, so the link does not idle between them. Each contact has fixed costs, and fewer contacts save bytes.
+    /// Several pieces are under way, so the link does not idle between them. Each contact has fixed costs, and fewer contacts save bytes.
     async fn take_turn(&mut self) -> Result<(), DownloadError> {
         let start = Instant::now();
         let total = self.file.signed.bytes();
         let mut requested = self.length();
         let mut reads = VecDeque::new();
+        let mut last_at: Option<Instant> = None;
         loop {
             // The smallest piece only finds out whether the link works.
-            let wanted = if self.size.bytes() > Piece::MIN_BYTES { 2 } else { 1 };
+            let wanted = if self.size.bytes() > Piece::MIN_BYTES { READS_AT_ONCE } else { 1 };
             while reads.len() < wanted && requested < total && start.elapsed() < TURN_TIME {
                 let max = self.size.bytes().min(total - requested);
                 let request = requests::ReadRunFile { id: self.file.offer.id, offset: requested, max };
                 let region = self.node.region(RegionName::GLOBAL);
+                // Requests that leave together get one answer, and the link would idle after it.
+                let gap = self.size.round_trip() / READS_AT_ONCE as u32;
+                let asked_at = last_at.map_or(start, |last_at| last_at + gap).max(Instant::now());
+                last_at = Some(asked_at);
                 // Not supervised: it is one request with a deadline, and the next turn repeats it.
-                let read = tokio::spawn(async move { region.read(request, Consistency::Stale).await });
-                reads.push_back((requested, Instant::now(), read));
+                let read = tokio::spawn(async move {
+                    sleep_until(asked_at).await;
+                    region.read(request, Consistency::Stale).await
+                });
+                reads.push_back((requested, asked_at, read));
                 requested += max;
             }
             // After a short piece, the next one would leave a hole.

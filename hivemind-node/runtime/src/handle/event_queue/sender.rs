@@ -33,6 +33,8 @@ use crate::handle::NodeHandle;
 use crate::handle::group_calls::{group_of, result_of};
 
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
+/// The link of a ship can become slow at any time, and a larger piece could then take a whole contact.
+const MAX_BYTES_ABOARD: u64 = 64 << 10;
 /// The approximate size of an event in a command, without its subject and body.
 const EVENT_OVERHEAD: usize = 16;
 /// The number of events in the first round, and in the one after a failure. It grows with each success.
@@ -108,6 +110,8 @@ impl Sender {
                 // If it fails, the file stays until the next events are delivered.
                 let _ = self.queue.run(Store::erase_delivered).await;
                 self.queue.until_events_wait().await;
+                // The link may have another speed by now.
+                self.size = PieceSize::default();
             }
         }
     }
@@ -124,7 +128,7 @@ impl Sender {
             entries.truncate(1);
             self.write_piece(&entries[0]).await
         } else {
-            entries.truncate(count_within(&entries, self.size.bytes()));
+            entries.truncate(count_within(&entries, self.piece_bytes()));
             self.write(&entries).await
         };
         match written {
@@ -141,9 +145,14 @@ impl Sender {
         }
     }
 
+    fn piece_bytes(&self) -> u64 {
+        let is_aboard = self.node.view().is_some_and(|view| view.cluster_state.is_aboard(view.node));
+        if is_aboard { self.size.bytes().min(MAX_BYTES_ABOARD) } else { self.size.bytes() }
+    }
+
     fn needs_pieces(&self, entry: &Entry) -> bool {
         let has_begun = self.confirmed.is_some_and(|(id, _)| id == entry.id);
-        let is_large = entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.size.bytes() as usize);
+        let is_large = entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.piece_bytes() as usize);
         (has_begun || is_large) && self.node.view().is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
     }
 
@@ -152,7 +161,7 @@ impl Sender {
         let offset = self.confirmed.filter(|(id, _)| *id == entry.id).map_or(0, |(_, bytes)| bytes);
         let mut event = entry.event.clone();
         let body = std::mem::take(&mut event.body);
-        let piece = Piece::of(&body, offset, self.size.bytes());
+        let piece = Piece::of(&body, offset, self.piece_bytes());
         let bytes = piece.bytes.len() as u64;
         let mut batch = Box::new(self.empty_batch(entry));
         batch.events.push(event);
