@@ -148,7 +148,11 @@ impl Configs {
 
     /// Sends a message to some unresponsive peers. Any message from them ends that state.
     fn ping_unresponsive_peers(&mut self, count: usize, ctx: &mut Context<'_>) {
-        let unresponsive = self.responses.unresponsive_nodes();
+        let mut unresponsive = self.responses.unresponsive_nodes();
+        // A ship replaces a silent peer ashore. A ping to that one would cost a connection.
+        if let Some(home) = ctx.timers.links.home_voter {
+            unresponsive.retain(|node| *node == home || self.subscribers.is_on_this_side(*node));
+        }
         for peer in ctx.rng.sample(&unresponsive, count) {
             ctx.transmit(peer, Channel::Datagram, NodeMessage::Configs(ConfigsMessage::SeqRequest));
         }

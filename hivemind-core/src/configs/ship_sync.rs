@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NodeId, Seq};
 use crate::links::ship_keepalive_interval;
-use crate::message::{ConfigsMessage, MembershipMessage};
+use crate::message::{ConfigsMessage, EventsMessage};
 use crate::node_message::NodeMessage;
 use crate::node_message::ship::{Differences, Follow, ShipMessage};
 use crate::time::Time;
@@ -64,12 +64,12 @@ impl ShipSync {
         self.compared = None;
     }
 
-    /// Keeps the NAT open for a peer that is not the home voter.
+    /// Keeps the NAT open for a peer that is not the home voter, with a message that gets no answer.
     fn ping_peer(&mut self, ctx: &mut Context<'_>) {
         let Some(peer) = self.peer.filter(|peer| ctx.timers.links.home_voter != Some(*peer)) else { return };
         if ctx.now.time.since(self.pinged_at) >= ship_keepalive_interval(ctx.settings) {
             self.pinged_at = ctx.now.time;
-            ctx.transmit(peer, Channel::Datagram, NodeMessage::Membership(MembershipMessage::Ping { token: 0 }));
+            ctx.transmit(peer, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
         }
     }
 }
@@ -82,8 +82,8 @@ impl Configs {
         if !cluster.state.is_aboard(ctx.node) || self.ship_sync.follower.is_some() {
             return None;
         }
-        self.ship_sync.ping_peer(ctx);
         let due = self.due_peer(cluster, ctx);
+        self.ship_sync.ping_peer(ctx);
         if self.is_following(cluster.state, ctx) && cluster.state.has_feature(V0_1_3) {
             for other in self.subscribers.peers(ctx.node) {
                 ctx.transmit(other, Channel::Datagram, NodeMessage::Ship(ShipMessage::Following(self.ship_interest.clone())));

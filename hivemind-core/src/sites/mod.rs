@@ -31,7 +31,7 @@ use crate::cluster_state::{ClusterState, NodeIdSet};
 use crate::context::{Context, DropReason};
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId};
-use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
+use crate::message::{EventsMessage, FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::{NodeMessage, SiteMessage};
 use crate::settings::Settings;
 use crate::time::Time;
@@ -122,8 +122,10 @@ impl Sites {
             SiteMessage::Keepalive { failed } => {
                 if state.is_voter(ctx.node) && state.is_aboard(sender) {
                     self.contacts.handle_keepalive(sender, &failed, state, ctx);
+                } else {
+                    // This node may have lost its vote. The ship must pull that event, even if it defers others.
+                    ctx.transmit(sender, Channel::Datagram, NodeMessage::Events(EventsMessage::Announce));
                 }
-                // If this node has lost its vote, the header of the answer makes the ship pull that event.
                 SiteMessage::KeepaliveAck { is_degraded: self.is_degraded }.send(sender, ctx);
             }
             SiteMessage::KeepaliveAck { is_degraded } if state.is_voter(sender) => self.uplink.handle_ack(sender, is_degraded),
@@ -199,6 +201,11 @@ impl Sites {
     /// On a ship: the voter to which this node is connected.
     pub(crate) fn home_voter(&self) -> Option<NodeId> {
         self.uplink.home_voter()
+    }
+
+    /// On a ship whose link has just returned: the voter that is about to become its home voter.
+    pub(crate) fn returning_voter(&self) -> Option<NodeId> {
+        self.uplink.returning_voter()
     }
 
     /// Whether this node is on a ship, and has tried a voter in vain since the last answer.

@@ -40,8 +40,10 @@ pub(super) struct Uplink {
     unanswered: usize,
     /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off from the others.
     leaderless: usize,
-    /// Whether a voter was tried out of turn since the last answer.
+    /// Whether a voter was heard in this outage, and was tried at once.
     has_jumped: bool,
+    /// Whether that voter is still being tried.
+    is_returning: bool,
     /// When the last keepalive was sent. `None`: the next one is due at once.
     sent_at: Option<Time>,
     /// The used members that were named over the current connection, and when.
@@ -51,6 +53,11 @@ pub(super) struct Uplink {
 impl Uplink {
     pub(super) fn home_voter(&self) -> Option<NodeId> {
         if self.is_connected { self.target } else { None }
+    }
+
+    /// The voter that was heard after an outage, until it answers a keepalive or its turn ends.
+    pub(super) fn returning_voter(&self) -> Option<NodeId> {
+        if self.is_returning { self.target } else { None }
     }
 
     /// The number of voters that were tried in vain since the last answer.
@@ -78,6 +85,7 @@ impl Uplink {
         let is_useless = !is_voter || (self.leaderless > ATTEMPTS && state.voters().count() > 1);
         if is_useless || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS)) {
             self.target = self.next_voter(state, ctx.node);
+            self.is_returning = false;
             self.is_connected = false;
         }
         if !is_excused {
@@ -110,8 +118,9 @@ impl Uplink {
     /// After an outage, the first voter that is heard gets the next keepalive, because any other would cost a handshake. That happens only
     /// once, since this voter may not hear the ship.
     pub(super) fn handle_frame(&mut self, voter: NodeId) {
-        if self.failed_voters() > 0 && !self.has_jumped && self.target != Some(voter) {
+        if self.failed_voters() > 0 && !self.has_jumped {
             self.has_jumped = true;
+            self.is_returning = true;
             self.target = Some(voter);
             self.unanswered = self.failed_voters() * ATTEMPTS + 1;
             self.sent_at = None;
@@ -128,6 +137,7 @@ impl Uplink {
             self.is_target_degraded = is_degraded;
             self.unanswered = 0;
             self.has_jumped = false;
+            self.is_returning = false;
         } else if self.target.is_some() && !self.is_connected {
             // The handshake took long. Another keepalive tells the voters which of them has the last word.
             *self = Uplink { target: Some(voter), ..Uplink::default() };

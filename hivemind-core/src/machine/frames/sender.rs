@@ -16,7 +16,7 @@ impl Machine {
         }
         let header = self.header();
         for Transmit { to, channel, message } in messages {
-            if self.is_withheld(&to, &message) {
+            if self.is_withheld(&to, &message) || self.is_needless_search(&to) {
                 continue;
             }
             let to = match to {

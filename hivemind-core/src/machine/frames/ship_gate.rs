@@ -1,4 +1,4 @@
-//! Stops the frames between a refused ship and the shore, on both sides.
+//! Stops the frames between a refused ship and the shore, on both sides. Also stops the search of a ship that has found the shore.
 
 use crate::context::Recipient;
 use crate::events::EventLog;
@@ -20,6 +20,21 @@ impl Machine {
         let replicated = self.control.as_ref().and_then(|control| control.state());
         let is_decided = || replicated.is_some_and(|replicated| replicated.admission.has_decided_on(&peer));
         self.phase == Phase::Member && self.refused_ships.refuses(peer, frame, is_decided, state, &mut context!(self))
+    }
+
+    /// Whether a frame would only open a further connection ashore, just before this ship has a home voter again.
+    pub(super) fn is_needless_search(&self, to: &Recipient) -> bool {
+        let Some(voter) = self.sites.returning_voter() else { return false };
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
+        // Only a member sends the keepalives that end this state.
+        if self.phase != Phase::Member {
+            return false;
+        }
+        match *to {
+            Recipient::Node(node) => node != voter && state.member(node).is_some_and(|member| !member.is_aboard()),
+            Recipient::Address(_) => true,
+            Recipient::Key(_) | Recipient::Peer { .. } => false,
+        }
     }
 
     /// Whether a message must not be sent, because its recipient or this node is refused.
