@@ -446,6 +446,10 @@ impl Stream {
 
     /// The history shows the last end that a replaced record had.
     fn set_last_end(&mut self, revision: Revision, end: Timestamp) -> Result<(), ReadError> {
+        // Without a history, the next sweep removes the record. Deleting a parcel would bring all its pieces into memory for nothing.
+        if self.config.max_records == Some(0) && self.versions() == 0 {
+            return Ok(());
+        }
         if let Some(former) = unless_lost(self.records.get(revision))?.flatten().filter(|former| former.head.expires != Some(end)) {
             self.records.map.insert(revision, StoredRecord::new(former.ordinal, former.clone().load(Some(end))?, former.attributes))?;
         }

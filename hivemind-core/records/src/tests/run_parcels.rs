@@ -12,6 +12,7 @@ use crate::model::Piece;
 use crate::request::runs::FileRefusal;
 use crate::request::{Operation, Query, Refusal, Reply, wire};
 use crate::state::parcels;
+use crate::storage::AnyMap as _;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -97,6 +98,20 @@ fn an_upload_needs_room_for_the_whole_file_and_ends_without_a_run() {
     apply(&mut test, &upload(0)).unwrap();
     assert!(kept_bytes(&test) > 2_000);
     test.wait(HOUR_MS);
+    assert_eq!(kept_bytes(&test), 0);
+}
+
+#[test]
+fn the_removal_of_a_file_does_not_read_its_content() {
+    let (mut test, id) = with_run();
+    test.use_files();
+    test.settle();
+    let stored = test.region.data.streams[&parcels::TABLE].records.map.parts().last().unwrap().id();
+    let body = test.files.content(&stored).unwrap().windows(1_000).position(|bytes| bytes == [1; 1_000]).unwrap();
+    test.files.damage(&stored, body as u64 + 500);
+
+    let command = RunCommand::Cancel { id, author: "ops".into(), is_forced: false };
+    test.region.try_apply(&wire::encode_operation(&Operation::Runs { command }), Timestamp(test.now)).unwrap();
     assert_eq!(kept_bytes(&test), 0);
 }
 
