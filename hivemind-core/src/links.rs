@@ -7,6 +7,7 @@ use imbl::OrdMap;
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, PublicKey};
+use crate::rendezvous_hash::rank;
 use crate::settings::Settings;
 use crate::time::Time;
 use crate::wire::timing::Timing;
@@ -31,6 +32,15 @@ pub(crate) fn response_limit(usual: usize, own: NodeId, peer: NodeId, state: &Cl
 /// The time between two keepalives of a ship: 25 s by default. Many NATs forget a mapping after 30 s.
 pub(crate) fn ship_keepalive_interval(settings: &Settings) -> Duration {
     settings.membership.keepalive_interval * 5
+}
+
+/// The voters in the order in which a host of a ship tries them. Each ship has its own, which spreads the ships. Subscribers come first,
+/// because the same connection then carries configs.
+pub(crate) fn voters_for_ship(state: &ClusterState, own: NodeId) -> Vec<NodeId> {
+    let ship = state.neighborhood_of(own).map_or(0, |(id, _)| u64::from(id.0));
+    let mut voters = rank(ship, state.voters());
+    voters.sort_by_key(|voter| (state.has_failed(*voter), !state.member(*voter).is_some_and(|member| member.is_subscriber())));
+    voters
 }
 
 /// A neighborhood of a site ashore is cut off after three missing keepalives, one review, and the time for which each host may pause.
@@ -81,9 +91,16 @@ pub(crate) struct Links {
     pub(crate) home_voter: Option<NodeId>,
     /// On a ship: whether the last voter that this node has tried did not answer.
     pub(crate) is_uplink_down: bool,
+    /// On a ship: the voter that this node tries first after its start, until any has answered or failed.
+    pub(crate) first_voter: Option<NodeId>,
 }
 
 impl Links {
+    /// On a ship: the voter that costs no further connection.
+    pub(crate) fn cheapest_voter(&self) -> Option<NodeId> {
+        self.home_voter.or(self.first_voter)
+    }
+
     pub(crate) fn get(&self, node: NodeId) -> Link {
         self.keys.get(&node).map(|key| self.of_key(key)).unwrap_or_default()
     }

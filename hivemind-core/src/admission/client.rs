@@ -15,6 +15,7 @@ use crate::control_outcome::ControlRefusal;
 use crate::frame::{Channel, Header};
 use crate::ids::{NodeId, PublicKey};
 use crate::keys::Purpose;
+use crate::links::voters_for_ship;
 use crate::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, ResumeResponse};
 use crate::node_message::NodeMessage;
 use crate::own_membership::{OwnMembership, Phase};
@@ -271,6 +272,19 @@ impl Admission {
                     seeds.clear();
                 }
                 recipients_of_ship(&members, state, ctx)
+            }
+            // After a restart, the future home voter is enough. Without an answer, the host continues alone, and tries the others.
+            Some(state)
+                if own.phase == Phase::Resuming
+                    && own.follows(state)
+                    && state.is_aboard(ctx.node)
+                    && !self.is_unanswered(own.phase, ctx) =>
+            {
+                seeds.clear();
+                let aboard: Vec<NodeId> = members.into_iter().filter(|node| state.is_aboard(*node)).collect();
+                let mut recipients = ctx.rng.sample(&aboard, RECIPIENTS);
+                recipients.extend(voters_for_ship(state, ctx.node).first());
+                recipients
             }
             _ => ctx.rng.sample(&members, RECIPIENTS),
         };

@@ -220,6 +220,12 @@ impl Configs {
         listed.nodes.retain(|node| !cluster.state.is_cut_off(*node) && !cluster.state.is_dormant(*node));
         if own.is_aboard() {
             listed.wanted = 1;
+            // Until the first voter has answered or failed, any other subscriber ashore would cost a second connection.
+            if let Some(first) = ctx.timers.links.first_voter
+                && listed.nodes.contains(&first)
+            {
+                listed.nodes = BTreeSet::from([first]);
+            }
         }
         let mut replicas: Vec<NodeId> = reachable.take(ctx.settings.configs.offer_neighbors).collect();
         // A site also needs the announcements of a member whose roles publish no services, such as a voter.

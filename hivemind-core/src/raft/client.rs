@@ -278,7 +278,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
             attempts.asked_voters.clear();
         }
         let remaining: Vec<NodeId> = voters.into_iter().filter(|voter| !attempts.asked_voters.contains(voter)).collect();
-        let preferred = [ctx.timers.links.home_voter, self.leader_hint].into_iter().flatten().find(|voter| remaining.contains(voter));
+        let preferred = [ctx.timers.links.cheapest_voter(), self.leader_hint].into_iter().flatten().find(|voter| remaining.contains(voter));
         let voter = preferred.or_else(|| ctx.rng.sample(&remaining, 1).pop())?;
         attempts.asked_voters.push(voter);
         // The timers are set for the earlier times, and then again for these.

@@ -15,10 +15,9 @@ use crate::cluster_state::{ClusterState, NodeIdSet};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::NodeId;
-use crate::links::ship_keepalive_interval;
+use crate::links::{ship_keepalive_interval, voters_for_ship};
 use crate::node_message::NodeMessage;
 use crate::node_message::ship::ShipMessage;
-use crate::rendezvous_hash::rank;
 use crate::time::Time;
 
 /// A keepalive without an answer is repeated after this time and a round trip.
@@ -106,11 +105,8 @@ impl Uplink {
         }
     }
 
-    /// Each ship has an order of its own, which spreads the ships. Subscribers come first, because the same connection then carries configs.
     fn next_voter(&self, state: &ClusterState, own: NodeId) -> Option<NodeId> {
-        let ship = state.neighborhood_of(own).map_or(0, |(id, _)| u64::from(id.0));
-        let mut voters = rank(ship, state.voters());
-        voters.sort_by_key(|voter| (state.has_failed(*voter), !state.member(*voter).is_some_and(|member| member.is_subscriber())));
+        let voters = voters_for_ship(state, own);
         let next = voters.iter().position(|voter| Some(*voter) == self.target).map_or(0, |index| index + 1);
         voters.get(next).or(voters.first()).copied()
     }

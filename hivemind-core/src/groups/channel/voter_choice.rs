@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use hivemind_records::GLOBAL;
 use imbl::OrdMap;
 
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
-use crate::regions::GLOBAL;
 use crate::time::Time;
 use crate::wire::event::VotingStatus;
 
@@ -89,7 +89,7 @@ impl Voters<'_> {
 
     /// On a ship, any other voter ashore costs a new connection.
     fn home_voter(&self, ctx: &Context<'_>) -> Option<NodeId> {
-        self.if_member(ctx.timers.links.home_voter, ctx.node).filter(|voter| Some(*voter) != self.avoided(ctx.now.time))
+        self.if_member(ctx.timers.links.cheapest_voter(), ctx.node).filter(|voter| Some(*voter) != self.avoided(ctx.now.time))
     }
 
     fn any(&self, ctx: &mut Context<'_>) -> Option<NodeId> {

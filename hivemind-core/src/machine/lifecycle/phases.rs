@@ -14,7 +14,7 @@ use crate::copies::RegionCopies;
 use crate::events::EventLog;
 use crate::frame::{Header, LeaderHeartbeat};
 use crate::ids::{GroupId, Index, NodeId, PublicKey};
-use crate::links::ship_keepalive_interval;
+use crate::links::{ship_keepalive_interval, voters_for_ship};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::health::clock_monitor::TOLERANCE_MS;
 use crate::machine::health::leader_heartbeat::HeartbeatSource;
@@ -182,6 +182,12 @@ impl Machine {
         let Some(log) = &self.event_log else { return };
         if self.condition_monitor.condition().stale {
             self.completeness.synced_from = Some(log.position().index);
+        }
+        if log.cluster_state().is_aboard(self.node())
+            && log.cluster_state().has_feature(feature::SITES)
+            && self.sites.home_voter().is_none()
+        {
+            self.timers.links.first_voter = voters_for_ship(log.cluster_state(), self.node()).first().copied();
         }
         self.configs.start_membership(&cluster_context(log, &self.membership), &mut context!(self));
         self.views.changed.merge(ViewChanges::everything());

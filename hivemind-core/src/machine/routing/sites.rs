@@ -46,6 +46,9 @@ impl Machine {
         self.membership.set_hidden(self.sites.hidden());
         self.timers.links.home_voter = self.sites.home_voter();
         self.timers.links.is_uplink_down = self.sites.is_uplink_down();
+        if self.sites.home_voter().is_some() || self.sites.is_uplink_down() || !log.cluster_state().is_aboard(self.node()) {
+            self.timers.links.first_voter = None;
+        }
         let is_offline = self.sites.is_offline(log.cluster_state());
         if std::mem::replace(&mut self.condition_monitor.is_offline, is_offline) != is_offline {
             self.update_condition();

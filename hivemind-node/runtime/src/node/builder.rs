@@ -523,7 +523,12 @@ impl NodeBuilder {
         // If the node has another address than before, or than the cluster knows, its data folder may be a copy, or there is one. The other
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
-        let known_to_voters = own_addresses(&identity, driver.voters_other_than(&transport.public())).await;
+        let mut voters = driver.voters_other_than(&transport.public());
+        if is_aboard {
+            // Each costs a handshake, and all hosts of a ship may start together.
+            voters.truncate(1);
+        }
+        let known_to_voters = own_addresses(&identity, voters).await;
         former_addresses.extend(&known_to_voters);
         former_addresses.retain(|former| other_instance::may_listen_at(*former, transport.local_addr()));
         former_addresses.sort_unstable();
