@@ -115,6 +115,15 @@ pub(super) enum DialTarget {
     Address(SocketAddr),
 }
 
+impl DialTarget {
+    pub(super) fn key(&self) -> Option<&PublicKey> {
+        match self {
+            DialTarget::Key(key) => Some(key),
+            DialTarget::Address(_) => None,
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(super) enum Route {
     Connected(Arc<PeerConnection>, Bytes),

@@ -75,6 +75,7 @@ async fn try_addresses(shared: &Arc<Shared>, target: &DialTarget, addresses: &[S
         if !shared.connection_table().is_lost(target) {
             return DialRound::Connected;
         }
+        let started = Instant::now();
         let mut connecting = pin!(connect(shared, target, address));
         let connected = match permit {
             None => connecting.await,
@@ -100,11 +101,20 @@ async fn try_addresses(shared: &Arc<Shared>, target: &DialTarget, addresses: &[S
                 if !matches!(reason, ConnectionRefusal::Handshake) {
                     shared.counters.refused(reason);
                 }
-                shared.connection_table().start_backoff(address, &shared.settings);
+                // A ship limits its probes itself, and a pause would only delay the return of its link.
+                let is_paced =
+                    shared.ship_links.ship_towards(target.key()).is_some() && started.elapsed() >= shared.settings.handshake_timeout;
+                if !is_paced || addresses.len() > 1 {
+                    shared.connection_table().start_backoff(address, &shared.settings);
+                }
             }
         }
     }
     if busy.is_empty() { DialRound::Unanswered } else { DialRound::Busy(busy) }
+}
+
+fn first_answer_limit(shared: &Shared, address: SocketAddr) -> Duration {
+    shared.settings.handshake_timeout.saturating_add(shared.connection_table().round_trip_at(address) * 2)
 }
 
 /// Waits for the first answer of an address.
@@ -118,8 +128,7 @@ async fn first_answer<T: Send + 'static>(
     let started = Instant::now();
     let mut answer = Box::pin(answer);
     // The late answer to the last dial may arrive during this one.
-    let limit = || shared.settings.handshake_timeout.saturating_add(shared.connection_table().round_trip_at(address) * 2);
-    while let Some(rest) = limit().checked_sub(started.elapsed()).filter(|rest| !rest.is_zero()) {
+    while let Some(rest) = first_answer_limit(shared, address).checked_sub(started.elapsed()).filter(|rest| !rest.is_zero()) {
         if let Ok(result) = timeout(rest, &mut answer).await {
             return result;
         }
@@ -141,10 +150,7 @@ async fn first_answer<T: Send + 'static>(
 }
 
 async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
-    let key = match target {
-        DialTarget::Key(key) => Some(key),
-        DialTarget::Address(_) => None,
-    };
+    let key = target.key();
     if shared.ship_links.ship_towards(key).is_some() {
         let kind = match key {
             None => PeerKind::Seed,
@@ -190,7 +196,7 @@ async fn connect_from_ship(shared: &Arc<Shared>, dial: UplinkDial) -> Result<Est
 async fn probe_path(shared: &Arc<Shared>, address: SocketAddr, uplink_dial: Option<UplinkDial>) -> Result<(), ConnectionRefusal> {
     let probing = Arc::clone(shared);
     // A dial that has failed still listens for a late answer, but must leave the few probes of a ship to the next one.
-    let ends_at = Instant::now() + shared.settings.handshake_timeout;
+    let ends_at = Instant::now() + first_answer_limit(shared, address);
     let probe = async move {
         let may_probe = || uplink_dial.is_none_or(|dial| Instant::now() < ends_at && probing.uplink_pace().take_probe(dial));
         wait_for_path(&probing.socket, address, may_probe).await;
