@@ -128,6 +128,8 @@ impl RenewalSchedule {
 #[derive(Debug)]
 struct MissedRotationDetector {
     refused: u64,
+    /// When it noticed a refusal that it has not reported yet. A ship gets the next one only after minutes.
+    refused_at: Option<Instant>,
     /// Time before which it does not report again. The interval doubles each time.
     next_report: Option<Instant>,
     intervals: Backoff,
@@ -135,7 +137,7 @@ struct MissedRotationDetector {
 
 impl Default for MissedRotationDetector {
     fn default() -> Self {
-        MissedRotationDetector { refused: 0, next_report: None, intervals: Backoff::new(CHECK_INTERVAL, MAX_RETRY_DELAY) }
+        MissedRotationDetector { refused: 0, refused_at: None, next_report: None, intervals: Backoff::new(CHECK_INTERVAL, MAX_RETRY_DELAY) }
     }
 }
 
@@ -147,10 +149,15 @@ impl MissedRotationDetector {
             self.next_report = None;
             self.intervals.reset();
         }
-        let is_refused = refused > std::mem::replace(&mut self.refused, refused);
-        if silence < MIN_SILENCE || !is_refused || self.next_report.is_some_and(|next_report| now < next_report) {
+        if refused > std::mem::replace(&mut self.refused, refused) {
+            self.refused_at = Some(now);
+        }
+        // The leader was heard after the refusal.
+        self.refused_at.take_if(|refused_at| now.duration_since(*refused_at) >= silence);
+        if silence < MIN_SILENCE || self.refused_at.is_none() || self.next_report.is_some_and(|next_report| now < next_report) {
             return false;
         }
+        self.refused_at = None;
         self.next_report = Some(now + self.intervals.next_delay());
         true
     }
@@ -489,6 +496,10 @@ mod tests {
         assert_eq!(reports.count(), 11, "reports in an hour");
         missed_rotation.check(1_000, Duration::ZERO, start + HOUR);
         assert!(missed_rotation.check(1_001, HOUR, start + HOUR), "contact to the leader resets the interval");
+
+        let restart = start + 2 * HOUR;
+        assert!(!missed_rotation.check(1_002, MIN_SILENCE / 2, restart + MIN_SILENCE / 2));
+        assert!(missed_rotation.check(1_002, MIN_SILENCE, restart + MIN_SILENCE), "an early refusal counts later");
     }
 
     #[tokio::test]
