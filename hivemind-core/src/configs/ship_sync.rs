@@ -34,6 +34,8 @@ const PATIENCE: Duration = Duration::from_secs(8);
 pub(super) const FOLLOW_TIME: Duration = Duration::from_secs(INTERVAL.as_secs() + 2 * PATIENCE.as_secs());
 /// The number of rounds after which a silent follower is replaced.
 const FOLLOWER_ROUNDS: u32 = 4;
+/// Fewer unanswered comparisons may be due to lost packets.
+const MAX_FAILED_ATTEMPTS: u64 = 3;
 const HOSTS_PER_BUCKET: usize = 8;
 /// The number of configs in [`Follow::sample`].
 const SAMPLE_SIZE: usize = 8;
@@ -47,6 +49,8 @@ pub(super) struct ShipSync {
     /// When the last comparison was due, and the home voter at that time.
     compared: Option<(Time, Option<NodeId>)>,
     pinged_at: Time,
+    /// The comparisons in a row that got no answer, although the link works.
+    failed_attempts: u64,
     /// Since when subscribers ashore have seemed reachable, although no voter is.
     voterless_since: Option<Time>,
     /// Whether configs wait for events that the ship may have deferred.
@@ -122,8 +126,13 @@ impl Configs {
         if let Some(former) = self.ship_sync.peer {
             self.responses.forget(former);
         }
+        if working.is_some() || home.is_none() || has_new_uplink {
+            self.ship_sync.failed_attempts = 0;
+        } else {
+            self.ship_sync.failed_attempts += 1;
+        }
         // The subscribers that this node knows may have been replaced.
-        self.ship_sync.needs_events |= working.is_none() && home.is_some() && !has_new_uplink;
+        self.ship_sync.needs_events |= self.ship_sync.failed_attempts >= MAX_FAILED_ATTEMPTS;
         let mut peers = self.subscribers.peers_ashore(ctx.node, cluster.state);
         if home.is_none() {
             peers.retain(|peer| cluster.reachable(*peer));
