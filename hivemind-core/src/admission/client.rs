@@ -273,7 +273,7 @@ impl Admission {
                 }
                 recipients_of_ship(&members, state, ctx)
             }
-            // After a restart, the future home voter is enough. Without an answer, the host continues alone, and tries the others.
+            // After a restart, the future home voter is enough. Without an answer, the host continues anyway, and tries the others.
             Some(state)
                 if own.phase == Phase::Resuming
                     && own.follows(state)

@@ -1,6 +1,6 @@
 //! Keeps from the hosts of a ship what would stop them, and reports why they cannot return.
 //!
-//! A node stops if it learns of a feature that it lacks, or follows a generation that has not admitted it. Nobody is aboard to repair that.
+//! A node stops if it learns of a feature that it lacks, or follows a generation that has not admitted it. A ship has no operator for that.
 //! So the other members drop the frames of such a host, which then works as if it were cut off. This needs no help from the host, so it
 //! also protects older versions. An evicted host is never refused here: it must learn of its eviction.
 

@@ -3,7 +3,7 @@
 //! One subscriber *follows* a peer ashore: it seldom compares the [used parts](super::used_parts) of their configs, and gets the changes in
 //! between. The peer is the home voter if possible, because the connection to it stays open. Configs then spread aboard as in any site.
 //!
-//! The follower tells the other subscribers in each round. One that no longer hears this, or that needs more, follows the shore itself.
+//! The follower tells the other subscribers in each round. A subscriber that misses this, or needs more, follows the shore itself.
 //! Two followers only cost bytes, so the ship needs no election.
 
 use std::collections::BTreeMap;
@@ -192,7 +192,7 @@ impl Configs {
         Some(NodeMessage::Ship(ShipMessage::Follow(Follow { interest: self.ship_interest.clone(), sums, sample })))
     }
 
-    /// Fetches the configs whose used parts are outdated here, and advertises those that are outdated ashore.
+    /// Fetches the configs whose used parts are outdated here, and advertises the configs that are outdated ashore.
     pub(crate) fn handle_differences(&mut self, sender: NodeId, answer: Differences, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let Differences { buckets, held, is_complete } = answer;
         if self.ship_sync.peer != Some(sender) || buckets.is_empty() {

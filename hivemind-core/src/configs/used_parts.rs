@@ -41,7 +41,7 @@ impl UsedParts {
         UsedParts { rule, known: BTreeMap::new() }
     }
 
-    /// A config without its unused parts. Its signature is that of the whole, so it must not leave this node.
+    /// A config without its unused parts. Its signature covers the whole config, so it must not leave this node.
     pub(super) fn reduce(&self, interest: &ShipInterest, host: &MemberInfo, signed: &SignedConfig) -> Option<Arc<SignedConfig>> {
         let sections = (self.rule)(interest, host, &signed.config)?;
         Some(Arc::new(SignedConfig { config: HostConfig { sections, ..signed.config }, signature: signed.signature }))

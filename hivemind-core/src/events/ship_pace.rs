@@ -2,8 +2,8 @@
 //!
 //! The hosts take turns. Usually the first one has passed the events on before the turn of the second, so they cross once.
 //!
-//! A ship that is limited to some services also *defers* events, until its home voter announces one that it needs. Events form a chain, so it
-//! then gets all of them, or a snapshot if that is smaller. Its state is thus always one that the cluster has had.
+//! A ship that is limited to some services also *defers* events, until its home voter announces a needed event. Events form a chain, so it
+//! then gets all of them, or a snapshot if that is smaller. So it always has a state that the cluster has had.
 
 use std::time::Duration;
 

@@ -18,7 +18,7 @@ pub(crate) enum ShipMessage {
     },
     /// From a subscriber aboard to its peer ashore: compares their configs, and asks for the next changes.
     Follow(Follow),
-    /// The answer.
+    /// The answer of that peer to a `Follow`.
     Differences(Differences),
     /// From that subscriber to the others aboard, which then need not follow the shore themselves.
     Following(ShipInterest),

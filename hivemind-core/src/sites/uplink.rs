@@ -111,7 +111,7 @@ impl Uplink {
         voters.get(next).or(voters.first()).copied()
     }
 
-    /// After an outage, the first voter that is heard gets the next keepalive, because any other would cost a handshake. That happens only
+    /// After an outage, the first voter that answers gets the next keepalive, because any other would cost a handshake. That happens only
     /// once, since this voter may not hear the ship.
     pub(super) fn handle_frame(&mut self, voter: NodeId) {
         if self.failed_voters() > 0 && !self.has_jumped {

@@ -65,7 +65,7 @@ impl<'a> Records<'a> {
         self.records.push(record);
     }
 
-    /// Whether the sender wants a record that matches. It also wants one that replaces a selected one, to remove that from its copy.
+    /// Whether the sender wants a record that matches. It also wants the successor of a selected record, to update its copy.
     fn is_wanted(&self, stream: &Stream, record: &StoredRecord) -> Result<bool, ReadError> {
         let Some(instances) = self.instances else { return Ok(true) };
         if let Some(is_selected) = instances.selects_key(&record.head) {

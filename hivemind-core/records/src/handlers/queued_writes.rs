@@ -107,7 +107,7 @@ pub(crate) fn apply_piece(data: &mut RegionData, mut batch: QueuedBatch, piece: 
             let is_written = apply(data, batch, now)? > 0;
             Ok(if is_written { piece.size } else { arrived })
         }
-        // The host starts again. A loss must not change later revisions, so that of the event stays unused.
+        // The host starts again. A loss must not change later revisions, so the event's revision stays unused.
         Ok(_) | Err(Fault::Unreadable(ReadError::Lost { .. })) => {
             data.streams.revisions.last = data.streams.revision().next();
             parcels::remove(&mut data.streams, &folder, now)?;

@@ -11,14 +11,14 @@ use serde::{Deserialize, Serialize};
 use super::limits::MAX_BODY_BYTES;
 
 /// The time for which a single piece should occupy its link. With more, it would overflow the queue of a router, and a cut would waste more.
-const PIECE_TIME: Duration = Duration::from_secs(2);
+const PIECE_TIME: Duration = Duration::from_millis(1_200);
 /// The same if the next piece is already under way. Then the link does not idle during a confirmation.
 const OVERLAPPING_TIME: Duration = Duration::from_millis(500);
 /// The same on a link that has confirmed pieces for [`STEADY_AFTER`].
 const STEADY_TIME: Duration = Duration::from_secs(3);
 const STEADY_AFTER: Duration = Duration::from_secs(60);
 /// Other traffic delays small pieces just as much. So a piece gets below this size only if it would take more than [`SLOW_TIME`].
-const SMALL_BYTES: u64 = 7 << 10;
+const SMALL_BYTES: u64 = 8 << 10;
 const SLOW_TIME: Duration = Duration::from_secs(5);
 /// A slower confirmation has waited for something else than the distance.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(4);
@@ -97,7 +97,7 @@ impl Default for PieceSize {
 }
 
 impl PieceSize {
-    /// For a transfer with several pieces under way. It begins like one that has failed, because its first pieces would hide the round trip.
+    /// For a transfer with several pieces under way. It begins as after a failure, because its first pieces would hide the round trip.
     pub fn overlapping() -> Self {
         PieceSize { bytes: SMALL_BYTES, piece_time: OVERLAPPING_TIME, has_failed: true, ..PieceSize::default() }
     }
@@ -125,8 +125,9 @@ impl PieceSize {
         let next = if took > wanted {
             scaled(self.bytes, wanted).max(self.bytes / MAX_FACTOR)
         } else {
-            // A short piece says little about a larger one.
-            scaled(bytes, wanted).min(bytes * MAX_FACTOR).max(self.bytes)
+            // A short piece says little about a larger one. A large size fades while it is not used, because the link may become slower.
+            let kept = self.bytes.min(Piece::DEFAULT_BYTES).max(self.bytes / 2);
+            scaled(bytes, wanted).min(bytes * MAX_FACTOR).max(kept)
         };
         let least = scaled(bytes, SLOW_TIME).clamp(Piece::MIN_BYTES, SMALL_BYTES);
         self.bytes = next.clamp(least, Piece::MAX_BYTES);
@@ -161,7 +162,7 @@ mod tests {
         let mut size = PieceSize::default();
         assert_eq!(settled(&mut size, 10, 10_000), Piece::MAX_BYTES);
         size.failed();
-        assert!((30_000..34_000).contains(&settled(&mut size, 10, 16)), "{size:?}");
+        assert!((18_000..21_000).contains(&settled(&mut size, 10, 16)), "{size:?}");
         assert!((46_000..50_000).contains(&settled(&mut size, 40, 16)), "{size:?}");
         assert!((4_000..5_000).contains(&settled(&mut size, 10, 1)), "{size:?}");
     }

@@ -166,7 +166,7 @@ pub async fn enroll(
     let (storage, recovered, key) = tokio::task::spawn_blocking(open).await.expect("opening a folder neither panics nor is aborted")?;
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
-    // The node could not start with this certificate, and may still work with the one that it has.
+    // The node could not start with this certificate, and may still work with its current one.
     let is_foreign = recovered.identity.is_some_and(|stored| Some(stored.cluster) != identity.cluster());
     if is_foreign
         && has_certificate(folder)

@@ -51,7 +51,7 @@ use crate::seeds::Seed;
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
 const REQUEST_QUEUE: usize = 256;
-/// Messages about backups that may wait for their tasks. A voter asks again for those that do not fit.
+/// Messages about backups that may wait for their tasks. A voter asks again if a message does not fit.
 const BACKUP_QUEUE: usize = 32;
 
 /// The outer half of a role, and what it needs to start if that has failed.

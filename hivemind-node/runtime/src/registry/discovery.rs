@@ -185,7 +185,7 @@ struct RegisteredServices {
     /// The entries for which a host has no room.
     without_room: BTreeMap<NodeId, Vec<Subject>>,
     has_new_problems: bool,
-    /// Whether an entry may belong to a host of which the node has not heard. A ship that uses only some services hears late of new hosts.
+    /// Whether an entry may belong to a host that the node does not know. A ship that uses only some services learns late of new hosts.
     may_lack_hosts: bool,
     /// The state of the cluster for which the hosts were found. `None` before the first update.
     cluster_state: Option<ClusterState>,
