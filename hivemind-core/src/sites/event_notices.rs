@@ -84,7 +84,7 @@ impl EventNotices {
     }
 
     fn concern_all(&mut self, index: Index, state: &ClusterState) {
-self.absent_hosts = state.absent_by_id().clone();
+        self.absent_hosts = state.absent_by_id().clone();
         self.last_event = index;
         self.needed_by_all = index;
         self.by_member.clear();

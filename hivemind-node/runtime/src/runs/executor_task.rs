@@ -131,7 +131,8 @@ impl ExecutorTask {
     }
 
     fn handle_order(&mut self, order: Order) {
-        let (id, nonce) = (order.id, order.run.request.nonce);
+        let id = order.id;
+        let nonce = order.run.request.nonce;
         if let Err(reason) = self.prepare() {
             self.reply(FromExecutor::Report(RunReport { id, nonce, progress: Progress::declined(reason) }));
         }

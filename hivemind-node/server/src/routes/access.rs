@@ -18,7 +18,9 @@ pub(super) const ROUTES: &[Route] = &[Operation::read_records::<OwnAccess>("/api
 
 async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let (state, right, everything) = (&view.cluster_state, request.right(&view), Grants::everything());
+    let state = &view.cluster_state;
+    let right = request.right(&view);
+    let everything = Grants::everything();
     let grants = if state.are_grants_on() { request.grants(&view) } else { Some(&everything) };
     // Without a credential, the right limits the grants of the host.
     let limit = right.filter(|_| request.credential.is_none()).unwrap_or(Right::Admin);
