@@ -71,6 +71,6 @@ fn a_ship_that_misses_two_rotations_is_named_and_returns_with_its_queue() {
 
     ship.hivemind(&["join", &token()]).success();
     let _daemon = ship.start_daemon();
-    voter.poll(&["stream", "show", "engine"], |stream: &Value| stream["records"] == 1);
+    voter.poll(&["stream", "show", "engine"], |shown: &Value| shown["stream"]["records"] == 1);
     voter.poll(&["problems"], |listed: &Value| !is_locked_out(listed));
 }
