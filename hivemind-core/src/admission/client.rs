@@ -515,6 +515,12 @@ impl Admission {
         if own.cluster_state.is_some_and(is_older) {
             return None;
         }
+        // A neighbor aboard that lacks the same events may answer first. That must not end the request.
+        let has_no_news =
+            |known: &ClusterState| known.is_aboard(ctx.node) && known.is_sufficient_for(ctx.node) && known.position() == state.position();
+        if own.phase == Phase::Member && own.cluster_state.is_some_and(has_no_news) && !own.is_known_voter(&peer, ctx) {
+            return None;
+        }
         let own_key = ctx.keys.public();
         match state.member(ctx.node) {
             Some(member) if member.key == own_key => Some(Output::Install(snapshot)),
