@@ -391,7 +391,7 @@ impl Leader {
             is_settled: self.follower_health.is_settled(ctx.settings.control.replace_after, ctx.now.time),
             suspects: self.failure_reports.suspects(state),
             steady: self.steady_members(ctx),
-            reachable: group.reachable_nodes(ctx),
+            reachable: group.dependable_nodes(ctx),
             caught_up: cluster_state.raft_members().keys().copied().filter(|node| group.has_caught_up(*node)).collect(),
             time: group.log_time(ctx),
         })

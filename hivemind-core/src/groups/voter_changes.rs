@@ -40,7 +40,7 @@ pub(super) fn follow<S: StateMachine>(
     else {
         return;
     };
-    let reachable = group.reachable_nodes(ctx);
+    let reachable = group.dependable_nodes(ctx);
     let staying = spare.intersection(&configuration.incoming).filter(|node| reachable.contains(node));
     let chosen = raft_members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(node, _)| node);
     let wanted: BTreeSet<NodeId> = chosen.chain(staying).copied().collect();

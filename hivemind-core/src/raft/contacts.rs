@@ -46,6 +46,10 @@ impl Contacts {
         self.heard_at.iter().filter(move |(_, at)| now.since(**at) <= limit).map(|(&node, _)| node)
     }
 
+    pub(super) fn is_heard_since_last_leader(&self, node: NodeId) -> bool {
+        self.heard_at.get(&node).is_some_and(|at| *at > self.leader_heard_at)
+    }
+
     pub(super) fn retain(&mut self, is_in_group: impl Fn(NodeId) -> bool) {
         self.heard_at.retain(|node, _| is_in_group(*node));
         self.disconnected.retain(|node| is_in_group(*node));

@@ -66,6 +66,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.contacts.heard_within(limit, ctx.now.time).chain([self.node]).collect()
     }
 
+    /// On the leader: the reachable nodes on which a change of the voters may rely. An election takes less than two timeouts, so a
+    /// predecessor that has failed would still count as reachable.
+    pub(crate) fn dependable_nodes(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
+        let mut nodes = self.reachable_nodes(ctx);
+        nodes.retain(|node| *node == self.node || self.contacts.is_heard_since_last_leader(*node));
+        nodes
+    }
+
     /// Starts to transfer leadership to another voter.
     pub(crate) fn transfer_leadership(&mut self, to: NodeId) {
         self.raft.transfer_leadership(to);
