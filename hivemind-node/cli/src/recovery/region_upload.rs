@@ -1,4 +1,4 @@
-//! `hivemind region recover --from`: sends one region of a backup to the node.
+//! `hivemind region recover NAME --from BACKUP`: sends one region of a backup to the node.
 
 use std::path::Path;
 
