@@ -109,7 +109,7 @@ impl ScenarioRun<'_> {
         let mut ships = self.slots(|node| node.is_behind_nat);
         ships.dedup_by_key(|slot| self.world.node(*slot).site.clone());
         let served = [false, true].map(|is_behind_nat| self.served_sites(is_behind_nat));
-        let mut rounds = 0;
+        let mut rounds: u32 = 0;
         while !self.has_enough_rounds(begin, rounds, DEFAULT_ROUNDS) {
             rounds += 1;
             for &ship in &ships {
@@ -117,7 +117,8 @@ impl ScenarioRun<'_> {
             }
             let chosen: Vec<ServedSite> = served.iter().flat_map(|sites| self.rng.sample(sites, 1)).collect();
             for site in &chosen {
-                if rounds % 2 == 1 {
+                // The first round has only the cut, so a fault of that case shows by itself.
+                if rounds.is_multiple_of(2) {
                     self.return_after_cut(site)?;
                 }
                 self.world.cut_site_of(site.server, true);
