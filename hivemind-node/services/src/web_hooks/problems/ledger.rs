@@ -31,6 +31,7 @@ pub(super) struct Entry {
 pub(super) enum State {
     Began,
     Reported,
+    Missing(Timestamp),
     Improved,
     Ended(Timestamp),
 }
@@ -52,7 +53,7 @@ pub(super) fn apply(ledger: &mut Ledger, changes: &Changes) {
 
 /// The entries that the receiver has not confirmed.
 pub(super) fn news(ledger: &Ledger) -> impl Iterator<Item = (&String, &Entry)> {
-    ledger.iter().filter(|(_, entry)| entry.state != State::Reported)
+    ledger.iter().filter(|(_, entry)| !matches!(entry.state, State::Reported | State::Missing(_)))
 }
 
 /// The changes after the receiver has accepted all news.

@@ -62,7 +62,7 @@ fn to_json(id: &str, entry: &Entry) -> Value {
 
 fn line(id: &str, entry: &Entry) -> String {
     let label = match entry.state {
-        State::Began | State::Reported => entry.severity.name().to_uppercase(),
+        State::Began | State::Reported | State::Missing(_) => entry.severity.name().to_uppercase(),
         State::Improved => format!("IMPROVED ({})", entry.severity.name()),
         State::Ended(end) => {
             let seconds = end.0.saturating_sub(entry.since.0) / 1000;

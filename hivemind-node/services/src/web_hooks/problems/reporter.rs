@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::ledger::{Ledger, confirmation, news};
 use super::message::notification;
 use super::store::{LedgerStore, PATIENCE};
-use super::timers::Timers;
+use super::timers::{Knowledge, Timers};
 use crate::web_hooks::courier::Courier;
 use crate::web_hooks::hook::WebHook;
 use crate::web_hooks::problem_filter::ProblemFilter;
@@ -85,15 +85,16 @@ impl Reporter {
                 store.share().await;
             }
             if let Some(list) = self.node.problem_list().await {
-                self.observe(&list, store.ledger(), last_look.elapsed().min(MAX_STEP));
+                self.observe(list, store.ledger(), last_look.elapsed().min(MAX_STEP));
                 last_look = Instant::now();
                 self.report(&mut store).await;
+                self.save_missing(&mut store).await;
             }
             sleep(INTERVAL).await;
         }
     }
 
-    fn observe(&mut self, list: &ProblemList, ledger: &Ledger, elapsed: Duration) {
+    fn observe(&mut self, list: ProblemList, ledger: &Ledger, elapsed: Duration) {
         let causes = list.causes();
         let mut before = std::mem::take(&mut self.current);
         for cause in &causes {
@@ -103,12 +104,25 @@ impl Reporter {
         }
         // A problem is not solved by the failure of the host that has reported it.
         self.current.extend(before.into_iter().filter(|(id, problem)| ledger.contains_key(id) && list.has_lost_reporters(problem)));
+        let knowledge = if !self.has_quorum() {
+            Knowledge::NoQuorum
+        } else if list.is_complete {
+            Knowledge::Complete
+        } else {
+            Knowledge::Partial
+        };
+        // The timers decide what a partial list proves.
+        let list = ProblemList { is_complete: true, ..list };
         let over = ledger.iter().filter(|(id, entry)| !self.current.contains_key(*id) && list.is_over(id, &entry.subject));
         let over = over.map(|(id, _)| id.clone()).collect();
-        let is_complete = list.is_complete && self.has_quorum();
-        self.timers.observe(causes, over, is_complete, elapsed);
-        if !list.is_complete && self.has_quorum() {
-            self.timers.miss(ledger.keys().filter(|id| !self.current.contains_key(*id)).cloned(), elapsed);
+        self.timers.observe(causes, over, knowledge, elapsed);
+    }
+
+    /// Saves which problems are missing, if this node is the sender.
+    async fn save_missing(&mut self, store: &mut LedgerStore) {
+        let changes = self.timers.missing_or_back(store.ledger(), self.node.wall_time());
+        if !changes.is_empty() && self.node.view().is_some_and(|view| is_delivered_here(&self.hook, &view)) {
+            store.try_change(&changes).await;
         }
     }
 

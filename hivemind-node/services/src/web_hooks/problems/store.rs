@@ -81,14 +81,26 @@ impl LedgerStore {
         }
     }
 
-    /// Tries to add the changes of this node to the key. That fails if another sender has changed it since the last refresh.
+    /// Changes the ledger only if the key accepts that now. Later, these changes could undo a report of another sender.
+    pub(super) async fn try_change(&mut self, changes: &Changes) {
+        let mut changed = self.ledger.clone();
+        ledger::apply(&mut changed, changes);
+        self.save_key(changed).await;
+    }
+
+    /// Tries to add the changes of this node to the key.
     pub(super) async fn share(&mut self) {
-        if self.unshared.is_empty() {
-            return;
+        if !self.unshared.is_empty() {
+            self.save_key(self.ledger.clone()).await;
         }
-        let body = serde_json::to_vec(&self.ledger).expect("its keys are strings");
+    }
+
+    /// That fails if another sender has changed the key since the last refresh.
+    async fn save_key(&mut self, ledger: Ledger) {
+        let body = serde_json::to_vec(&ledger).expect("its keys are strings");
         let record = NewRecord { expected: Some(self.revision), ..NewRecord::new(self.key.clone(), body.into()) };
         let Ok(Ok(written)) = timeout(PATIENCE, self.region.write(&table(), vec![record])).await else { return };
+        self.ledger = ledger;
         self.revision = written.first;
         self.unshared.clear();
         self.save_file().await;

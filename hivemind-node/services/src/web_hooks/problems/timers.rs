@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_core::internal::{Diagnosis, MORE_PROBLEMS, ProblemSeverity, ProblemSubject};
+use hivemind_core::internal::{Diagnosis, MORE_PROBLEMS, ProblemSeverity, ProblemSubject, problem_tolerance};
+use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec::MAX_MESSAGE;
 
@@ -13,12 +14,21 @@ use crate::web_hooks::problem_filter::ProblemFilter;
 
 /// A problem can be missing for this long while its reporter restarts, or while the leader changes.
 const END_DELAY: Duration = Duration::from_secs(20);
-/// The part of that delay which can pass while restarted voters collect the problems. The rest is for a report that is lost meanwhile.
-const END_DELAY_WHILE_COLLECTING: Duration = Duration::from_secs(10);
+/// Reports can still be on their way for this long after the quorum has returned, or after the lists have become complete.
+const REPORT_TIME: Duration = Duration::from_secs(6);
 /// The limits of the ledger, which must fit into one record. Further problems wait, the most severe ones first.
 const MAX_ENTRIES: usize = 800;
 const MAX_NEWS: usize = 100;
 const MAX_AFFECTED: usize = 32;
+
+/// How much a list of problems shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Knowledge {
+    NoQuorum,
+    /// The list can lack old problems in spite of a quorum, as after a restart of all voters.
+    Partial,
+    Complete,
+}
 
 /// Something about a problem that is worth a report, once it has lasted.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,26 +52,32 @@ pub(super) struct Timers {
     causes: Vec<Diagnosis>,
     /// By the id of the problem.
     facts: BTreeMap<(String, Fact), Timer>,
-    /// How long problems of the ledger have been over.
+    /// How long problems of the ledger have been missing, without the times when the quorum was lost.
     over: BTreeMap<String, Duration>,
     /// How long the lists have had all problems.
     complete_for: Duration,
+    /// How long this node has had a quorum.
+    quorum_for: Duration,
 }
 
 impl Timers {
     pub(super) fn new(filter: ProblemFilter) -> Self {
-        Timers { filter, causes: Vec::new(), facts: BTreeMap::new(), over: BTreeMap::new(), complete_for: Duration::ZERO }
+        Timers {
+            filter,
+            causes: Vec::new(),
+            facts: BTreeMap::new(),
+            over: BTreeMap::new(),
+            complete_for: Duration::ZERO,
+            quorum_for: Duration::ZERO,
+        }
     }
 
-    /// Takes the current problems, and the ids in the ledger that are over. `elapsed` is the time since the last call.
-    pub(super) fn observe(&mut self, mut causes: Vec<Diagnosis>, mut over: Vec<String>, is_complete: bool, elapsed: Duration) {
-        if is_complete {
-            self.complete_for += elapsed;
-            // For this receiver, a problem also ends if it is no longer severe enough.
-            over.extend(causes.iter().filter(|cause| cause.severity < self.filter.severity).map(|cause| cause.id.clone()));
-        } else {
-            self.complete_for = Duration::ZERO;
-        }
+    /// Takes the current problems, and the ids in the ledger that the list lacks. `elapsed` is the time since the last call.
+    pub(super) fn observe(&mut self, mut causes: Vec<Diagnosis>, mut over: Vec<String>, knowledge: Knowledge, elapsed: Duration) {
+        self.complete_for = if knowledge == Knowledge::Complete { self.complete_for + elapsed } else { Duration::ZERO };
+        self.quorum_for = if knowledge == Knowledge::NoQuorum { Duration::ZERO } else { self.quorum_for + elapsed };
+        // For this receiver, a problem also ends if it is no longer severe enough.
+        over.extend(causes.iter().filter(|cause| cause.severity < self.filter.severity).map(|cause| cause.id.clone()));
         causes.retain(|cause| cause.severity >= self.filter.severity);
         causes.sort_by_key(|cause| Reverse(cause.severity));
         for ((_, fact), timer) in &mut self.facts {
@@ -82,7 +98,7 @@ impl Timers {
         self.facts.retain(|_, timer| timer.absent < END_DELAY);
         self.causes = causes;
 
-        if !is_complete {
+        if knowledge == Knowledge::NoQuorum {
             // These times only pause, or each short loss of the quorum would delay all ends.
             self.over.retain(|id, _| !self.causes.iter().any(|cause| cause.id == *id));
             return;
@@ -94,15 +110,19 @@ impl Timers {
         }
     }
 
-    /// Follows `observe` if the list is incomplete in spite of a quorum, as after a restart of all voters. `missing` has the ids in the
-    /// ledger that it lacks. Only complete lists can end these problems.
-    pub(super) fn miss(&mut self, missing: impl IntoIterator<Item = String>, elapsed: Duration) {
-        for id in missing {
-            let time = self.over.entry(id).or_default();
-            if *time < END_DELAY_WHILE_COLLECTING {
-                *time = END_DELAY_WHILE_COLLECTING.min(*time + elapsed);
-            }
+    /// The entries that enter or leave the state "missing". The receiver hears nothing of that.
+    pub(super) fn missing_or_back(&self, ledger: &Ledger, now: Timestamp) -> Changes {
+        let mut changes = Changes::new();
+        for (id, entry) in ledger {
+            let is_over = self.over.contains_key(id);
+            let state = match entry.state {
+                State::Reported if is_over && !self.complete_for.is_zero() => State::Missing(now),
+                State::Missing(_) if !is_over && !self.quorum_for.is_zero() => State::Reported,
+                _ => continue,
+            };
+            changes.insert(id.clone(), Some(Entry { state, ..entry.clone() }));
         }
+        changes
     }
 
     /// What has begun, changed or ended, compared with the ledger.
@@ -119,12 +139,29 @@ impl Timers {
                 changes.insert(cause.id.clone(), Some(Entry { state: State::Improved, since: known.since, ..beginning(cause, None) }));
             }
         }
-        for (id, time) in self.over.iter().filter(|(_, time)| **time >= END_DELAY) {
-            let Some(entry) = open(id) else { continue };
-            let end = Timestamp(now.0.saturating_sub(time.as_secs() * 1000)).max(entry.since);
-            changes.insert(id.clone(), Some(Entry { state: State::Ended(end), ..entry.clone() }));
+        for (id, entry) in ledger.iter().filter(|(_, entry)| entry.is_open()) {
+            if let Some(end) = self.end_of(id, entry, now) {
+                changes.insert(id.clone(), Some(Entry { state: State::Ended(end.max(entry.since)), ..entry.clone() }));
+            }
         }
         changes
+    }
+
+    /// When a problem has ended, if that is certain. It takes a complete list, either before the delay or after it.
+    fn end_of(&self, id: &str, entry: &Entry, now: Timestamp) -> Option<Timestamp> {
+        let over_for = *self.over.get(id)?;
+        if let State::Missing(since) = entry.state {
+            // What this node has seen counts more than the saved time, which can be from a wrong clock.
+            let was_seen_lately = self.facts.contains_key(&(id.to_owned(), Fact::AtLeast(self.filter.severity)));
+            // A new leader or a restarted voter needs this time to find the problem again.
+            let tolerance = ProblemKind::ALL.into_iter().find(|kind| kind.name() == entry.kind).map_or(END_DELAY, problem_tolerance);
+            let missing_for = Duration::from_millis(now.0.saturating_sub(since.0));
+            if missing_for >= END_DELAY && !was_seen_lately && self.quorum_for >= tolerance + REPORT_TIME {
+                return Some(since);
+            }
+        }
+        let is_certain = over_for >= END_DELAY && self.complete_for >= REPORT_TIME;
+        is_certain.then_some(Timestamp(now.0.saturating_sub(over_for.as_secs() * 1000)))
     }
 
     fn has_improved(&self, id: &str, known: &Entry) -> bool {
@@ -174,7 +211,6 @@ fn beginning(cause: &Diagnosis, known: Option<&Entry>) -> Entry {
 #[cfg(test)]
 mod tests {
     use hivemind_core::internal::ProblemSeverity::{Critical, Notice, Warning};
-    use hivemind_core::problem::ProblemKind;
 
     use super::super::ledger::{apply, confirmation};
     use super::*;
@@ -198,21 +234,40 @@ mod tests {
         timers: Timers,
         ledger: Ledger,
         is_receiver_down: bool,
+        now: Timestamp,
     }
 
     impl Sender {
         fn new() -> Self {
-            Sender { timers: Timers::new(FILTER), ledger: Ledger::new(), is_receiver_down: false }
+            Sender { timers: Timers::new(FILTER), ledger: Ledger::new(), is_receiver_down: false, now: Timestamp(0) }
+        }
+
+        /// The receiver has heard of this problem.
+        fn after_report_of(problem: Diagnosis) -> Self {
+            let mut sender = Sender::new();
+            assert!(sender.run(60, &[problem]).starts_with('+'));
+            sender
+        }
+
+        fn restart(&mut self) {
+            self.timers = Timers::new(FILTER);
         }
 
         /// Returns what the receiver hears meanwhile: `+ID` for a beginning, `~ID` for an improvement, and `-ID` for an end.
         fn run(&mut self, seconds: u64, causes: &[Diagnosis]) -> String {
+            self.run_with(Knowledge::Complete, seconds, causes)
+        }
+
+        fn run_with(&mut self, knowledge: Knowledge, seconds: u64, causes: &[Diagnosis]) -> String {
             let mut heard = String::new();
             for _ in 0..seconds / 5 {
+                self.now.0 += 5_000;
                 let over = self.ledger.keys().filter(|id| causes.iter().all(|cause| cause.id != **id)).cloned().collect();
-                self.timers.observe(causes.to_vec(), over, true, Duration::from_secs(5));
-                let due = self.timers.due(&self.ledger, Timestamp(0));
+                self.timers.observe(causes.to_vec(), over, knowledge, Duration::from_secs(5));
+                let due = self.timers.due(&self.ledger, self.now);
                 apply(&mut self.ledger, &due);
+                let missing = self.timers.missing_or_back(&self.ledger, self.now);
+                apply(&mut self.ledger, &missing);
                 assert!(serde_json::to_vec(&self.ledger).unwrap().len() < hivemind_core::regions::MAX_BODY_BYTES);
                 if self.is_receiver_down {
                     continue;
@@ -221,7 +276,7 @@ mod tests {
                     heard.push(match entry.state {
                         State::Ended(_) => '-',
                         State::Improved => '~',
-                        State::Began | State::Reported => '+',
+                        State::Began | State::Reported | State::Missing(_) => '+',
                     });
                     heard.push_str(id);
                 }
@@ -273,13 +328,41 @@ mod tests {
 
     #[test]
     fn the_time_in_which_voters_collect_the_problems_shortens_the_delay_of_an_end_but_ends_nothing() {
-        let mut sender = Sender::new();
-        assert_eq!(sender.run(60, &[problem("web", Critical)]), "+web");
-        let collecting = Duration::from_secs(35);
-        sender.timers.observe(Vec::new(), Vec::new(), false, collecting);
-        sender.timers.miss(["web".to_owned()], collecting);
-        assert_eq!(sender.run(5, &[]), "");
+        let mut sender = Sender::after_report_of(problem("web", Critical));
+        sender.restart();
+        assert_eq!(sender.run_with(Knowledge::Partial, 35, &[]) + &sender.run(5, &[]), "");
         assert_eq!(sender.run(5, &[]), "-web");
+    }
+
+    #[test]
+    fn the_delay_of_an_end_outlasts_restarts_and_a_lost_quorum() {
+        for (kind, seconds_to_find_it) in [(ProblemKind::Role, 5), (ProblemKind::Region, 20)] {
+            let mut sender = Sender::after_report_of(Diagnosis { kind, ..problem("web", Critical) });
+            assert_eq!(sender.run(5, &[]), "");
+            sender.restart();
+            assert_eq!(sender.run_with(Knowledge::NoQuorum, 30, &[]), "");
+            assert_eq!(sender.run_with(Knowledge::Partial, seconds_to_find_it, &[]), "");
+            assert_eq!(sender.run_with(Knowledge::Partial, 5, &[]), "-web");
+        }
+    }
+
+    #[test]
+    fn an_earlier_gap_does_not_end_a_problem_after_a_restart() {
+        let mut sender = Sender::after_report_of(problem("web", Critical));
+        assert_eq!(sender.run(5, &[]) + &sender.run(5, &[problem("web", Critical)]), "");
+        sender.restart();
+        assert_eq!(sender.run_with(Knowledge::Partial, 35, &[]), "");
+    }
+
+    #[test]
+    fn a_clock_that_jumps_neither_skips_nor_extends_the_delay_of_an_end() {
+        for wrong_time in [Timestamp(0), Timestamp(86_400_000)] {
+            let mut sender = Sender::after_report_of(problem("web", Critical));
+            assert_eq!(sender.run(5, &[]), "");
+            sender.now = wrong_time;
+            assert_eq!(sender.run(10, &[]), "");
+            assert_eq!(sender.run(10, &[]), "-web");
+        }
     }
 
     #[test]
