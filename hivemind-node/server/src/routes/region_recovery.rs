@@ -108,7 +108,7 @@ pub(super) async fn continue_region(request: &RequestContext, name: RegionName, 
     let started = request.app.handle.wait_for_view(|view| !is_about_to_start(&view.cluster_state, &name));
     let view = match timeout_at(request.deadline, started).await {
         Ok(view) => view,
-        // No host has asked for the copy. Those that seem to run may be lost, so this daemon holds it.
+        // No host has asked for the copy. The other hosts may be lost, so this daemon holds it.
         Err(_) => request.app.handle.view().filter(|view| view.cluster_state.region(&name).is_some_and(|(_, held)| held.voters.is_empty())),
     };
     let Some(view) = view else {
