@@ -76,6 +76,7 @@ pub mod internal {
     pub use crate::machine::interface::source::{Source, SourceState};
     pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
     pub use crate::machine::recovery::backup::{SavedStateMachine, held_backup, unconfirmed_backup};
+    pub use crate::machine::recovery::backup_outline::backup_outline;
     pub use crate::machine::recovery::offline_backup::{OfflineBackup, OfflineChoice, OfflineError, SavedGroup};
     pub use crate::machine::routing::comparisons::{comparison, continues_outvoted_copy, requested_verifications};
     pub use crate::machine::routing::ships::set_used_parts;

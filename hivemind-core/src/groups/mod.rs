@@ -85,7 +85,7 @@ use self::overview::Overview;
 use self::region_lifecycle::RegionLifecycle;
 pub(crate) use self::region_lifecycle::RegionPart;
 use self::replica::ReplicaInput;
-pub(crate) use self::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
+pub(crate) use self::replicated_state::{empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time};
 use self::state_machines::Program;
 pub(crate) use self::worker::Workplace;
 pub use self::worker::{Task, Workers};

@@ -70,6 +70,28 @@ struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>
     history: Option<History>,
 }
 
+impl Replication {
+    fn new(voters: BTreeSet<NodeId>) -> Self {
+        Replication {
+            position: Index(0),
+            log_time: Timestamp::default(),
+            recent_outcomes: BoundedMap::default(),
+            forgotten: BoundedMap::default(),
+            configuration: Configuration::of_voters(voters),
+            batches: DuplicateFilter::default(),
+            result_effects: 0,
+            history: None,
+        }
+    }
+}
+
+/// What precedes the data in the snapshot of a group without commands and voters.
+pub(crate) fn empty_snapshot() -> Vec<u8> {
+    let mut bytes = vec![FIRST_VERSION];
+    codec::encode_into(&Replication::new(BTreeSet::new()), &mut bytes);
+    bytes
+}
+
 /// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
 struct Skipped;
 
@@ -120,17 +142,7 @@ fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replicati
 impl<D: ReplicatedData> ReplicatedState<D> {
     /// The first state of a group.
     pub(super) fn bootstrap(data: D, voters: &BTreeSet<NodeId>) -> Self {
-        let replication = Replication {
-            position: Index(0),
-            log_time: Timestamp::default(),
-            recent_outcomes: BoundedMap::default(),
-            forgotten: BoundedMap::default(),
-            configuration: Configuration::of_voters(voters.clone()),
-            batches: DuplicateFilter::default(),
-            result_effects: 0,
-            history: None,
-        };
-        ReplicatedState { data, replication }
+        ReplicatedState { data, replication: Replication::new(voters.clone()) }
     }
 
     /// The same state in a new generation of the cluster.

@@ -1,5 +1,6 @@
 //! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 
+use crate::cluster_state::ClusterState;
 pub use crate::diagnosis::{
     Diagnosis, MAX_EXPLANATIONS, MORE_PROBLEMS, Outage, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom,
     SymptomReport, problem_tolerance,
@@ -28,4 +29,9 @@ pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
 /// Sets the members of the node's site that the voters have marked as failed, and that answer again.
 pub fn set_revived(view: &mut crate::view::View, members: imbl::OrdSet<crate::ids::NodeId>) {
     view.cluster_state.local.revived = members;
+}
+
+/// A state with only these regions and their hosts, which version 0.1.2 can decode. `None` if a host is unknown.
+pub fn cluster_outline(state: &ClusterState, regions: Vec<(crate::ids::GroupId, crate::wire::region::RegionInfo)>) -> Option<ClusterState> {
+    state.outline(regions)
 }

@@ -1,6 +1,7 @@
 //! Continues a cluster that has lost the majority of its voters: on a remaining voter, or from a backup.
 
 pub(crate) mod backup;
+pub(crate) mod backup_outline;
 mod damaged_logs;
 mod generations;
 pub(crate) mod offline_backup;

@@ -20,6 +20,7 @@ mod injected_bug;
 mod local_knowledge;
 mod local_regions;
 mod node_id_set;
+mod outline;
 mod region_sites;
 mod sites;
 mod slice;

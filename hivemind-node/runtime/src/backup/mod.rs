@@ -2,6 +2,7 @@
 //!
 //! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded `Header`, followed by one snapshot for each
 //! Raft group. If the snapshots name files of records, these follow: see `scanner.rs`.
+//! The snapshots can end with an outline for the tool of version 0.1.2, which repeats their groups.
 
 pub(crate) mod offline;
 pub(crate) mod one_region;
@@ -14,6 +15,7 @@ mod stream;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, NodeName};
+use hivemind_core::internal::backup_outline;
 use hivemind_core::machine::Backup;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -92,15 +94,16 @@ impl From<FileFormatError> for BackupFileError {
 impl BackupFile {
     /// If the cluster `has_enabled_feature`, the file gets a version that older programs refuse.
     pub(crate) fn encode(&self, has_enabled_feature: bool) -> Vec<u8> {
-        let snapshots = &self.backup.snapshots;
+        let outline = backup_outline(&self.backup).unwrap_or_default();
+        let snapshots = || self.backup.snapshots.iter().chain(&outline);
         let header = codec::encode(&Header {
             created: self.created,
             voter: self.voter.clone(),
             trusted_cas: self.trusted_cas.iter().map(|certificate| certificate.to_vec()).collect(),
             ca_key: self.ca_key.clone(),
-            snapshots: snapshots.iter().map(|(group, snapshot)| (*group, snapshot.len() as u64)).collect(),
+            snapshots: snapshots().map(|(group, snapshot)| (*group, snapshot.len() as u64)).collect(),
         });
-        let parts: Vec<&[u8]> = std::iter::once(&header[..]).chain(snapshots.values().map(|snapshot| &**snapshot)).collect();
+        let parts: Vec<&[u8]> = std::iter::once(&header[..]).chain(snapshots().map(|(_, snapshot)| &**snapshot)).collect();
         let without_files = if has_enabled_feature { FileKind::BackupWithFeatures } else { FileKind::Backup };
         encode_file(if self.backup.files().is_empty() { without_files } else { FileKind::BackupWithFiles }, &parts)
     }
@@ -113,6 +116,10 @@ impl BackupFile {
         let mut rest = &body[length..];
         let mut snapshots = std::collections::BTreeMap::new();
         for (group, length) in header.snapshots {
+            // The outline begins here.
+            if snapshots.contains_key(&group) {
+                break;
+            }
             let length = usize::try_from(length).map_err(|_| BackupFileError::Damaged)?;
             let (snapshot, next) = rest.split_at_checked(length).ok_or(BackupFileError::Damaged)?;
             snapshots.insert(group, Bytes::copy_from_slice(snapshot));
