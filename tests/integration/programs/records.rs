@@ -250,3 +250,17 @@ fn more_programs_can_wait_than_a_listener_has_connections() {
     host.hivemind(&["kv", "put", "key", "changed\n"]).success();
     assert!(watchers.into_iter().all(|watcher| watcher.lines().any(|line| line.unwrap().contains("changed"))));
 }
+
+#[test]
+fn a_host_that_may_only_write_cannot_confirm_the_date() {
+    let (voter, _daemon) = Host::first_voter();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&["--grant", "write global/*"])], "web1").success();
+    let _host_daemon = host.start_daemon();
+    let is_denied = || {
+        let output = host.hivemind(&["region", "confirm-date", "global", "--yes"]);
+        assert_ne!(output.status, 0, "{output:?}");
+        output.stderr.contains("admin global/*").then_some(())
+    };
+    hivemind_test_support::wait::until(|| "the region names the missing grant".to_owned(), is_denied);
+}

@@ -199,8 +199,11 @@ impl<'a> Admission<'a> {
                 batch.check_sendable(access).map_err(denied)?;
                 Admission { access, ..*self }.admit(&batch.to_write())
             }
-            // That right also allows shorter limits for all streams.
-            Operation::ConfirmDate { .. } => access.check(Right::Write, "*").map_err(denied),
+            // A wrong date also removes the records of protected logs, which no grant to write covers.
+            Operation::ConfirmDate { .. } => {
+                let needed = if access.is_admin("") { Right::Write } else { Right::Admin };
+                access.check(needed, "*").map_err(denied)
+            }
             Operation::ReportQueue { host, .. } | Operation::ReportQueueCredential { host, .. } => {
                 access.is_from_queue_of(host).then_some(()).ok_or(GroupOutcome::Invalid)
             }
