@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::process::Stdio;
 use std::sync::Arc;
 
 use clap::CommandFactory as _;
 use hivemind_node::cli::Cli;
 use hivemind_test_support::host::Host;
+use hivemind_test_support::time_limit::TimedChild as _;
 use hivemind_test_support::wait::until;
 use serde_json::{Value, json};
 
@@ -168,4 +170,17 @@ fn a_run_that_loses_a_race_or_its_answer_moves_no_consumer_and_loses_no_secret()
     tool(&host, "credential delete app").success();
     assert_eq!(ensure(&host, line)["created"], true);
     assert_eq!(tool(&host, "credential create app --secret-file revoked --ensure").status, 1, "a revoked secret does not return");
+}
+
+#[test]
+fn no_new_secret_goes_to_a_file_that_the_next_run_would_empty() {
+    let (host, _daemon) = Host::first_voter();
+    for (appends, status) in [(false, 2), (true, 0)] {
+        let file = fs::File::options().create(true).write(true).truncate(!appends).append(appends).open(host.path("secret")).unwrap();
+        let mut command = host.hivemind_command();
+        command.args(["credential", "create", "shop", "--right", "read", "--ensure"]).stdout(file).stderr(Stdio::piped());
+        let output = command.spawn().unwrap().timed_output();
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+    }
+    assert!(!fs::read(host.path("secret")).unwrap().is_empty(), "the refused run has created nothing");
 }

@@ -99,7 +99,7 @@ pub struct CreateArgs {
     /// Use the secret in this file, which programs have already, instead of a new one
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
-    /// With --ensure: write a new secret to this file instead of printing it. An interrupted run does not lose it
+    /// With --ensure: write a new secret to this file. An interrupted run does not lose it
     #[arg(long, value_name = "FILE", requires = "ensure", conflicts_with = "secret_file")]
     save_secret: Option<PathBuf>,
     #[command(flatten)]
@@ -185,37 +185,24 @@ async fn ensure(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions,
     if args.label.is_none() {
         return Err(CliError::Usage("--ensure finds a credential by its label; pass one".to_owned()));
     }
+    // A second run has no secret to print, and the shell would have emptied the file behind `>` by then.
+    if args.save_secret.is_none() && args.secret_file.is_none() {
+        return Err(CliError::Usage("--ensure prints no secret; pass --save-secret FILE for a new one, or --secret-file FILE for your own".to_owned()));
+    }
     let file = match &args.save_secret {
         Some(path) if is_standard_output(path) => {
-            return Err(CliError::Usage("--save-secret needs a file; omit it to print a new secret".to_owned()));
+            return Err(CliError::Usage("--save-secret needs a file; to print a new secret, omit it and --ensure".to_owned()));
         }
         Some(path) if !args.ensure.dry_run => Some(SecretFile::lock(path)?),
         _ => None,
     };
-    let mut report = args.ensure.apply(client, printer, async || plan(client, args, body, file.as_ref()).await).await?;
-    if args.save_secret.is_some() || args.secret_file.is_some() {
-        if let Some(file) = &file
-            && report.secret.is_some()
-        {
-            file.confirm().map_err(|error| error.after("the credential was created; run the command again"))?;
-        }
-        report.secret = None;
-        return report.print(printer);
+    let report = args.ensure.apply(client, printer, async || plan(client, args, body, file.as_ref()).await).await?;
+    if let Some(file) = &file
+        && report.secret.is_some()
+    {
+        file.confirm().map_err(|error| error.after("the credential was created; run the command again"))?;
     }
-    // As without the option, a redirection gets nothing but a secret.
-    if !printer.json {
-        printer.note(&report.line());
-        // The shell empties the file before this program starts, so only a warning in the first run comes in time.
-        if std::fs::metadata("/dev/stdout").is_ok_and(|output| output.is_file() && output.len() == 0) {
-            printer.note(
-                "warning: only a new secret is printed, so a second run with `>` empties the file; --save-secret FILE keeps a secret",
-            );
-        }
-    }
-    match &report.secret {
-        Some(secret) => printer.secret(&report, |_| format!("{secret}\n")),
-        None => printer.data(&report, |_| String::new()),
-    }
+    report.print(printer)
 }
 
 async fn plan(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions, file: Option<&SecretFile>) -> Result<Plan, CliError> {

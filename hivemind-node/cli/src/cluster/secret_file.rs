@@ -26,6 +26,14 @@ pub(super) fn has_secret(detail: &CredentialDetail, secret: &AdoptedSecret) -> O
     Some(*detail.fingerprint.as_ref()? == fingerprint)
 }
 
+/// Whether standard output looks like `> FILE`. A log is appended to or also has the errors, and a file that captures output has no name.
+pub(super) fn is_output_overwritten() -> io::Result<bool> {
+    let output = fs::metadata("/dev/stdout")?;
+    let has_errors = fs::metadata("/dev/stderr").is_ok_and(|errors| errors.dev() == output.dev() && errors.ino() == output.ino());
+    let appends = rustix::fs::fcntl_getfl(io::stdout())?.contains(rustix::fs::OFlags::APPEND);
+    Ok(output.is_file() && output.len() == 0 && output.nlink() > 0 && !appends && !has_errors)
+}
+
 /// The file that gets the secret of a new credential.
 pub(super) struct SecretFile {
     path: PathBuf,
