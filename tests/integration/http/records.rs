@@ -270,6 +270,23 @@ async fn without_a_majority_local_reads_still_work() {
 }
 
 #[tokio::test]
+async fn a_table_keeps_its_versions_if_a_limit_is_raised() {
+    let cluster = Cluster::open_for_writes().await;
+    get_until(cluster.at, "/api/v1/streams/kv/versions", |response| response.body.contains("10")).await;
+    for (table, limit, versions) in
+        [("longer", r#""keep_s":7200"#, 10), ("larger", r#""max_bytes":50000000"#, 10), ("shorter", r#""keep_s":60"#, 0)]
+    {
+        let path = format!("/api/v1/streams/{table}");
+        for body in [r#"{"table":true}"#.to_owned(), format!(r#"{{"table":true,{limit}}}"#)] {
+            let headers = [("Content-Type", "application/json")];
+            assert_eq!(send_request(cluster.at, "PUT", &path, &headers, &body).await.status, 200, "{body}");
+        }
+        let kept: serde_json::Value = get(cluster.at, &format!("{path}/versions")).await.json();
+        assert_eq!(kept["versions"], versions, "{table}");
+    }
+}
+
+#[tokio::test]
 async fn all_pages_of_a_list_can_have_the_revision_of_the_first() {
     let cluster = Cluster::open_for_writes().await;
     get_until(cluster.at, "/api/v1/streams/kv/versions", |response| response.body.contains("10")).await;

@@ -17,7 +17,7 @@ use http::Method;
 
 use super::credential_text::{credential_table, in_plain_words, right_name};
 use super::id_prefix::{Purpose, find_by_prefix};
-use super::secret_file::{SecretFile, has_secret, read_secret};
+use super::secret_file::{SecretFile, has_secret, is_output_overwritten, read_secret};
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan, unconfirmed_note};
 use crate::error::CliError;
@@ -99,7 +99,7 @@ pub struct CreateArgs {
     /// Use the secret in this file, which programs have already, instead of a new one
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
-    /// With --ensure: write a new secret to this file. An interrupted run does not lose it
+    /// With --ensure: write a new secret to this file instead of printing it. An interrupted run does not lose it
     #[arg(long, value_name = "FILE", requires = "ensure", conflicts_with = "secret_file")]
     save_secret: Option<PathBuf>,
     #[command(flatten)]
@@ -185,24 +185,41 @@ async fn ensure(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions,
     if args.label.is_none() {
         return Err(CliError::Usage("--ensure finds a credential by its label; pass one".to_owned()));
     }
-    // A second run has no secret to print, and the shell would have emptied the file behind `>` by then.
-    if args.save_secret.is_none() && args.secret_file.is_none() {
-        return Err(CliError::Usage("--ensure prints no secret; pass --save-secret FILE for a new one, or --secret-file FILE for your own".to_owned()));
-    }
     let file = match &args.save_secret {
         Some(path) if is_standard_output(path) => {
-            return Err(CliError::Usage("--save-secret needs a file; to print a new secret, omit it and --ensure".to_owned()));
+            return Err(CliError::Usage("--save-secret needs a file; omit it to print a new secret".to_owned()));
         }
         Some(path) if !args.ensure.dry_run => Some(SecretFile::lock(path)?),
         _ => None,
     };
-    let report = args.ensure.apply(client, printer, async || plan(client, args, body, file.as_ref()).await).await?;
-    if let Some(file) = &file
-        && report.secret.is_some()
-    {
-        file.confirm().map_err(|error| error.after("the credential was created; run the command again"))?;
+    // The shell empties the file before this program starts, so only a refusal of the first run comes in time.
+    let prints_secret = args.save_secret.is_none() && args.secret_file.is_none() && !args.ensure.dry_run && !printer.json;
+    if prints_secret && is_output_overwritten().unwrap_or(false) && with_label(client, &body.label).await?.is_empty() {
+        return Err(CliError::Usage("a second run with `>` would empty the file, and lose the secret; use --save-secret FILE".to_owned()));
     }
-    report.print(printer)
+    let mut report = args.ensure.apply(client, printer, async || plan(client, args, body, file.as_ref()).await).await?;
+    if args.save_secret.is_some() || args.secret_file.is_some() {
+        if let Some(file) = &file
+            && report.secret.is_some()
+        {
+            file.confirm().map_err(|error| error.after("the credential was created; run the command again"))?;
+        }
+        report.secret = None;
+        return report.print(printer);
+    }
+    // As without the option, a redirection gets nothing but a secret.
+    if !printer.json {
+        printer.note(&report.line());
+        if is_output_overwritten().unwrap_or(false) {
+            printer.note(
+                "warning: only a new secret is printed, so a second run with `>` empties the file; --save-secret FILE keeps a secret",
+            );
+        }
+    }
+    match &report.secret {
+        Some(secret) => printer.secret(&report, |_| format!("{secret}\n")),
+        None => printer.data(&report, |_| String::new()),
+    }
 }
 
 async fn plan(client: &ApiClient, args: &CreateArgs, body: &CredentialOptions, file: Option<&SecretFile>) -> Result<Plan, CliError> {

@@ -8,6 +8,7 @@ use hivemind_client::internal::{Refusal, requests};
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, ReadStart, Revision, StreamConfig, StreamName, StreamStatus, Subject};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
+use hivemind_core::wire::feature::RECORDS_2;
 
 use super::queries::{LifetimeQuery, RecordsQuery};
 use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream, retries};
@@ -155,9 +156,28 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
         max_records: max_records.or(default.max_records),
         max_bytes: max_bytes.or(default.max_bytes),
     };
-    let command = requests::ConfigureStream { stream: name, config, is_new: request.expected.is_some() };
-    RegionAccess::new(request).propose(command).await?;
+    let region = RegionAccess::new(request);
+    let is_new = request.expected.is_some();
+    // A request that only lowers limits still drops the versions. Released programs rely on that to remove former values.
+    let raises_limit = config.max_age_ms > default.max_age_ms || config.max_bytes > default.max_bytes;
+    if table && raises_limit && !is_new && request.view()?.cluster_state.has_feature(RECORDS_2) {
+        keep_default_versions(&region, &name).await?;
+    }
+    region.propose(requests::ConfigureStream { stream: name, config, is_new }).await?;
     stream(request).await
+}
+
+/// A table loses its default number of versions with its default limits, unless that number is set.
+async fn keep_default_versions(region: &RegionAccess<'_>, table: &StreamName) -> Result<(), ApiError> {
+    let has_default_limits = region.streams().await?.iter().any(|found| found.name == *table && found.config == StreamConfig::table());
+    if !has_default_limits {
+        return Ok(());
+    }
+    let versions = region.read(requests::Versions { stream: table.clone() }).await?;
+    if versions > 0 {
+        region.propose(requests::KeepVersions { stream: table.clone(), versions }).await?;
+    }
+    Ok(())
 }
 
 /// Returns the stream as it was.
