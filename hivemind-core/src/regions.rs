@@ -201,6 +201,10 @@ impl ReplicatedData for Region {
         self.0.begin_generation(steps);
     }
 
+    fn continue_from_backup(&mut self) {
+        self.0.continue_from_backup();
+    }
+
     fn last_revision(&self) -> u64 {
         self.0.last_revision()
     }

@@ -145,6 +145,12 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         ReplicatedState { data, replication: Replication::new(voters.clone()) }
     }
 
+    /// See [`ReplicatedData::continue_from_backup`].
+    pub(super) fn continue_from_backup(mut self) -> Self {
+        self.data.continue_from_backup();
+        self
+    }
+
     /// The same state in a new generation of the cluster.
     pub(super) fn begin_generation(mut self, steps: u16) -> Self {
         self.data.begin_generation(steps);

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::departures::{Departures, end_of_gone_target};
+use super::executor::STOP_WAITING;
 use super::relay::{report_digest, step_digest};
 use super::rollout_turns::RolloutTurns;
 use super::voter_view::VoterView;
@@ -186,6 +187,8 @@ impl Dispatcher {
                 let is_next = busy.insert((&spec.method, &spec.domain, node));
                 let step = match state {
                     TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() && candidates.contains(host) => Step::Offer,
+                    // A restore has stopped the run. Only the host knows whether it has started the command after the backup.
+                    TargetState::Waiting if summary.cancellation.is_some() => STOP_WAITING,
                     TargetState::Waiting | TargetState::Ended(_) => continue,
                     TargetState::Taken { token } => continued(*token),
                     TargetState::Running => continued(0),

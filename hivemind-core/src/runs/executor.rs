@@ -24,6 +24,8 @@ use crate::wire::run_order::{Order, Step};
 pub(super) const MAX_ACTIVE: usize = 32;
 /// The maximum number of runs that were taken and are remembered.
 const MAX_TAKEN: usize = 1_024;
+/// Stops a run that the region does not count as taken. The tokens of takes are odd, so version 0.1.2 reports an interruption.
+pub(super) const STOP_WAITING: Step = Step::Stop { token: 2, kills: false };
 
 /// What the driver of an [`Executor`] must do, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,12 +117,13 @@ impl Executor {
         }
     }
 
-    /// Handles a command that the region counts as taken, and that neither runs nor has a result here.
+    /// Handles a command that the region counts as taken or stops, and that neither runs nor has a result here.
     fn start_or_end(&mut self, order: Order, rules: &[AllowRule], now: Timestamp) {
         let nonce = order.run.request.nonce;
         let is_own_take = matches!(order.step, Step::Start { token } | Step::Stop { token, .. } if self.taken.get(&nonce) == Some(&token));
         // If another process took the command, it may have started it, and the journal may be an old copy.
-        let starts = self.journal.get(nonce).map_or(u16::from(!is_own_take), |entry| entry.starts);
+        let is_other_take = !is_own_take && order.step != STOP_WAITING;
+        let starts = self.journal.get(nonce).map_or(u16::from(is_other_take), |entry| entry.starts);
         let not_started = |end, reason: String| match starts {
             0 => TargetResult::new(end, reason),
             _ => TargetResult::new(End::Interrupted, "the host or its daemon stopped after it had taken the command"),

@@ -157,6 +157,22 @@ fn nothing_starts_with_an_old_journal_a_full_disk_or_a_clock_after_the_expiry() 
     assert_eq!((host.run(&offer(sign(3, RunSpec::program(["true"])))), host.starts), ("declined", 0));
 }
 
+#[test]
+fn a_host_tells_a_restored_cluster_whether_it_has_started_a_command() {
+    let mut host = TestHost::new("web1");
+    let [ended, crashed, running, unknown] = [1, 2, 3, 4].map(|nonce| offer(sign(nonce, RunSpec::program(["true"]))));
+    host.run(&ended);
+    host.executor.handle_end(1, TargetResult::new(End::Done(0), ""));
+    host.run(&crashed);
+    host.crash();
+    host.run(&running);
+    for (order, state) in [(ended, "done"), (crashed, "interrupted"), (running, "running"), (unknown, "cancelled")] {
+        assert_eq!(state_of(host.handle(&order, super::executor::STOP_WAITING)), state);
+        assert_eq!(host.run(&order), state, "a late offer changes nothing");
+    }
+    assert_eq!(host.starts, 3);
+}
+
 struct TestRegion(Region, Timestamp);
 
 impl TestRegion {

@@ -422,3 +422,27 @@ fn a_command_has_default_signals_and_only_its_jobs_with_a_session_survive() {
     until(|| "all jobs end".to_owned(), || fs::read(cluster.voter.path("ends")).ok().filter(|ends| ends.len() == 4));
     assert_fails(&cluster.run("--on web1", "sleep 600 &"), 0, "sleep");
 }
+
+#[test]
+fn a_restore_does_not_start_a_run_that_was_cancelled_after_the_backup() {
+    let cluster = Cluster::new();
+    let (web1, daemon) = cluster.start("web1");
+    daemon.stop();
+    let id = cluster.detach("--on web1", "true");
+    let Cluster { voter, _daemon: daemon, .. } = cluster;
+    let backup = voter.path("backup").display().to_string();
+    voter.hivemind(&["backup", &backup]).success();
+    voter.hivemind(&["runs", "cancel", &id]).success();
+    daemon.kill();
+
+    let restored = Host::new();
+    let output = restored.set_up(&["restore", &backup, "--without-key", "--yes", "--json", "--http-listen", "127.0.0.1:0"]);
+    assert!(output.stderr.contains(&format!("runs retry {id}")), "{output:?}");
+    let output: Value = output.json();
+    let _daemons = [restored.start_daemon(), web1.spawn_daemon(&[])];
+    let follow = ["recover", "--follow", output["statement"].as_str().unwrap()];
+    until(|| web1.log(), || (web1.hivemind(&follow).status == 0).then_some(()));
+    let has_ended = |run: &Value| !matches!(run["targets"][0]["state"].as_str(), Some("waiting" | "taken" | "running"));
+    let run = restored.poll(&["runs", "show", &id], has_ended);
+    assert_eq!(run["targets"][0]["state"], "cancelled", "{run}");
+}

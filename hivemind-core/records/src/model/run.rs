@@ -241,6 +241,14 @@ impl Run {
         }
     }
 
+    /// Lets no further target start. Even the waiting ones end only when they report it, because they may have started after the backup.
+    pub(crate) fn stop_after_restore(&mut self) {
+        if self.summary.cancellation.is_none() {
+            let reason = "the cluster was restored from a backup".to_owned();
+            self.summary.cancellation = Some(Cancellation { reason, kills: false, is_forced: false });
+        }
+    }
+
     /// When [`Run::expire`] changes something next.
     pub(crate) fn next_due(&self) -> Timestamp {
         let has_waiting = self.open.len() > self.summary.active as usize;

@@ -192,6 +192,10 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
     fn begin_generation(&mut self, _steps: u16) {}
 
+    /// The data comes from a backup of the cluster, so it lacks all later commands. [`ReplicatedData::begin_generation`] follows.
+    #[doc(hidden)]
+    fn continue_from_backup(&mut self) {}
+
     /// The number of the last change, if the data counts its changes.
     fn last_revision(&self) -> u64 {
         0

@@ -165,6 +165,10 @@ impl ReplicatedData for RegionState {
         self.data.streams.revisions.skip(steps, Revision(0));
     }
 
+    fn continue_from_backup(&mut self) {
+        self.data.runs.stop_after_restore();
+    }
+
     fn last_revision(&self) -> u64 {
         self.revision().0
     }

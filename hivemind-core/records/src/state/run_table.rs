@@ -226,6 +226,16 @@ impl RunTable {
         }
     }
 
+    /// A backup cannot know which of its open runs were cancelled later, so none of them continues.
+    pub(crate) fn stop_after_restore(&mut self) {
+        for id in &self.open {
+            if let Some(run) = self.runs.get_mut(id) {
+                run.stop_after_restore();
+                self.version += 1;
+            }
+        }
+    }
+
     /// Answers a query. `None`: it must wait for a change.
     pub(crate) fn answer(&self, query: &RunQuery, may_wait: bool) -> Result<Option<RunAnswer>, RunError> {
         match *query {

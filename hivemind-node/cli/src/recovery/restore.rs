@@ -131,7 +131,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     printer.note(&format!(
         "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
          must join again, and those that were evicted later are admitted again. Later revocations of credentials, tokens and grants \
-         are undone.\n\
+         are undone. Open runs start on no further host.\n\
          This host becomes the only voter.{}{regions}",
         rfc3339(created),
         member_names(&state),
