@@ -452,7 +452,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
         let state = match snapshot {
-            Some(bytes) => <ReplicatedState<D> as StateMachine>::decode(bytes)?.continue_from_backup().begin_generation(steps).with_sole_voter(voter),
+            Some(bytes) => {
+                <ReplicatedState<D> as StateMachine>::decode(bytes)?.continue_from_backup().begin_generation(steps).with_sole_voter(voter)
+            }
             None => ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([voter])),
         };
         Ok(bootstrap_log(state))

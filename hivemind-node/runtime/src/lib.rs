@@ -53,6 +53,7 @@ pub mod internal {
     pub use crate::backup::one_region::{RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup};
     pub use crate::backup::sealed_text::MIN_PASSPHRASE;
     pub use crate::driver::ProtocolRuntime;
+    pub use crate::enroll::working_member::find_working_member;
     pub use crate::handle::announcements::Announcements;
     pub use crate::handle::pipeline::max_piece;
     pub use crate::runs::upload::Upload;

@@ -181,3 +181,23 @@ fn a_series_loses_only_its_own_oldest_files_and_only_to_a_complete_backup() {
     assert_eq!(tool(&host, &format!("backup safe/daily --keep 1 {encrypted}")).status, 3);
     assert_series(&[&after_wrong_clock]);
 }
+
+#[test]
+fn a_restore_refuses_a_working_cluster_whose_ca_the_backup_does_not_know() {
+    let [lost, working, rehearsal] = std::array::from_fn(|_| Host::new());
+    let secrets = lost.init().success();
+    let [backup, key] = ["backup", "key"].map(|name| lost.path(name).display().to_string());
+    fs::write(&key, secrets.lines().last().unwrap()).unwrap();
+    let daemon = lost.start_daemon();
+    lost.hivemind(&["backup", &backup]).success();
+    daemon.stop();
+    let restore = ["restore", &backup, "--key-file", &key, "--yes", "--http-listen", "127.0.0.1:0"];
+    working.set_up(&restore).success();
+    let _daemon = working.start_daemon();
+    working.poll(&["status"], |status: &Value| !status["leader"].is_null() && status["condition"]["degraded"] == false);
+    let members: Value = working.hivemind(&["members", "--json"]).json();
+    let address = members["members"][0]["addresses"][0].as_str().unwrap();
+
+    let refused = rehearsal.set_up(&[&restore[..], &["--running-host", address]].concat());
+    assert!(refused.status == 1 && refused.stderr.contains("the cluster works"), "{refused:?}");
+}

@@ -9,7 +9,8 @@ use hivemind_api::rfc3339;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::internal::{RegionBackup, is_recovered_with_cluster};
-use hivemind_core::machine::DecodedBackup;
+use hivemind_core::machine::{Backup, DecodedBackup};
+use hivemind_core::regions::GLOBAL;
 use hivemind_core::role::RoleDescriptor;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
@@ -17,6 +18,7 @@ use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSo
 use hivemind_pki::CertificateAuthority;
 use hivemind_runtime::backup::{BackupFile, RestoredVoter};
 use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
+use hivemind_runtime::internal::find_working_member;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
 use hivemind_services::region_copies::region_plans;
 use hivemind_storage::DataFolderSetup;
@@ -89,6 +91,13 @@ pub struct RestoreArgs {
     pub node: NewNodeArgs,
 }
 
+impl RestoreArgs {
+    /// Whether the recovery key signs the restore. If all hosts are evicted, that could only end a cluster that still works.
+    fn makes_hosts_follow(&self) -> bool {
+        !self.without_key && !self.all_hosts_lost
+    }
+}
+
 /// The output of `hivemind restore`.
 #[derive(Serialize)]
 struct RestoredCluster {
@@ -110,6 +119,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         return Err(unusable(&args.file, format!("it has only one region; run `hivemind region recover {name} --from BACKUP`")));
     }
     let has_state_machine = backup.snapshots.keys().any(|group| group.is_state_machine());
+    let runs = stopped_runs(&backup);
     let mut backup = backup.decode().map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();
     let in_backup = state.members().values().filter(|member| !member.is_aboard()).filter_map(|member| member.addresses.first().copied());
@@ -131,7 +141,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     printer.note(&format!(
         "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
          must join again, and those that were evicted later are admitted again. Later revocations of credentials, tokens and grants \
-         are undone. Open runs start on no further host.\n\
+         are undone.{runs}\n\
          This host becomes the only voter.{}{regions}",
         rfc3339(created),
         member_names(&state),
@@ -145,6 +155,11 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         }
     ));
     warn_of_ships(&state, args, printer);
+    if latest.is_none() && args.makes_hosts_follow() {
+        printer.note(
+            "warning: no host answers, so the cluster may still work out of reach. For a rehearsal, pass --all-hosts-lost: no host follows that",
+        );
+    }
     confirm(args.yes, printer)?;
     let recovery_key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     if let Some(key) = &recovery_key {
@@ -177,8 +192,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         printer.note("the cluster gets a new CA. Replace its certificate at the clients of the HTTP API: `hivemind ca` prints the new one");
     }
     let settings = new_node.settings();
-    // The signature makes other hosts follow. If all are evicted, it could only end a cluster that still works, for example in a rehearsal.
-    let signing_key = if args.all_hosts_lost { None } else { recovery_key.as_ref() };
+    let signing_key = if args.makes_hosts_follow() { recovery_key.as_ref() } else { None };
     let create = async || create_data_folder(settings, (backup, records, &trusted_cas), ca, last_generation, signing_key, printer);
     let (statement, setup) = new_node.run_as_daemon_user(create).await?;
     let replace = async || if args.all_hosts_lost { replace_hosts(settings, printer).await } else { Ok(Vec::new()) };
@@ -244,6 +258,17 @@ fn take_over_roles(options: &mut NewNodeOptions<'_>, state: &ClusterState, creat
     options.default_regions.extend(replaced.iter().flat_map(|member| &member.roles).filter_map(|role| RegionName::of_role(&role.name)));
 }
 
+/// The line of the plan that names the open runs. Empty if the backup has none.
+fn stopped_runs(backup: &Backup) -> String {
+    let Some(global) = backup.region(GLOBAL) else { return String::new() };
+    let ids: Vec<String> = global.runs().open_runs().map(|run| run.summary().id.to_string()).collect();
+    let Some(first) = ids.first() else { return String::new() };
+    format!(
+        "\nThese open runs start on no further host: {}. `hivemind runs retry {first}` sends one again, to the hosts that have answered.",
+        ids.join(", ")
+    )
+}
+
 /// The number of members, and the names of the first ones.
 fn member_names(state: &ClusterState) -> String {
     let names: Vec<&str> = state.members().values().map(|member| member.name.as_str()).take(MAX_NAMES).collect();
@@ -265,21 +290,24 @@ async fn ask_running_members(
     let _progress = printer.progress("asking the members in the backup whether the cluster works".to_owned());
     let members: BTreeSet<SocketAddr> = members.chain(args.running_hosts.iter().copied()).collect();
     let count = members.len();
-    let answers = ask_members(cas, members).await?;
-    if let Some(silent) = args.running_hosts.iter().find(|host| answers.iter().all(|(address, _)| address != *host)) {
-        return Err(CliError::Refused(format!(
-            "no host of this cluster answers at {silent}; correct --running-host, or omit it if the host is off"
-        )));
-    }
+    // After rotations or an earlier restore, the hosts have a CA that the backup does not know. They must not count as lost.
+    let endangered = if args.makes_hosts_follow() { members.clone() } else { BTreeSet::new() };
+    let (answers, with_any_ca) = tokio::try_join!(ask_members(cas, members), find_working_member(state.cluster(), endangered))?;
     let name_of = |address: &SocketAddr| {
         let member = state.members().values().find(|member| member.addresses.contains(address));
         member.map_or("a member", |member| member.name.as_str())
     };
-    if let Some((address, _)) = answers.iter().find(|(_, status)| status.has_leader) {
+    let working = answers.iter().find(|(_, status)| status.has_leader).map(|(address, _)| address);
+    if let Some(address) = working.or(with_any_ca.as_ref()) {
         return Err(CliError::Refused(format!(
             "the cluster works: {} at {address} hears a leader; to replace a lost host, run `hivemind member delete NAME` and `hivemind join`. If you have just \
              stopped the voters, try again in a minute. To test a backup, run `hivemind backup verify FILE`",
             name_of(address)
+        )));
+    }
+    if let Some(silent) = args.running_hosts.iter().find(|host| answers.iter().all(|(address, _)| address != *host)) {
+        return Err(CliError::Refused(format!(
+            "no host of this cluster answers at {silent}; correct --running-host, or omit it if the host is off"
         )));
     }
     let newest = |answers: &[(SocketAddr, ClusterStatus)], is_counted: fn(&ClusterStatus) -> bool| {

@@ -242,6 +242,12 @@ impl EnrollmentClient {
         self.request_from(address, CONNECT_TIMEOUT, |_| request.clone()).await.ok().map(|(response, _)| response)
     }
 
+    /// Whether a server says that it belongs to this cluster, and hears a leader.
+    pub(super) async fn hears_leader(&self, address: SocketAddr, cluster: ClusterId) -> bool {
+        let answer = self.request_from(address, CONNECT_TIMEOUT, |_| EnrollmentRequest::Status).await;
+        matches!(answer, Ok((EnrollmentResponse::Status(status), server)) if server.cluster == cluster && status.has_leader)
+    }
+
     /// Sends a request to one server, and ignores the result.
     pub(super) async fn tell(&self, address: SocketAddr, create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest) {
         let _result = self.request_from(address, CONNECT_TIMEOUT, create_request).await;

@@ -22,6 +22,7 @@ mod region_backup;
 mod region_copies;
 mod trusted_roots;
 mod tunnel;
+pub(crate) mod working_member;
 
 use std::net::SocketAddr;
 use std::path::Path;
