@@ -24,6 +24,7 @@ use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
 use crate::route_faults::RouteFaults;
 use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
+use crate::taken_port::TakenPort;
 use crate::{ignored_options, old_workers};
 
 /// How long nginx may take to start a worker with the new configuration.
@@ -125,6 +126,8 @@ pub struct Installer {
     /// Belongs to the data of the current installation.
     near: NearRoutes,
     certificates: Certificates,
+    /// Set while the configuration has no HTTPS, because nginx cannot get its port.
+    taken_port: Option<TakenPort>,
     /// Whether the operator's own files set the size of the hash table of server names.
     has_server_names_hash: bool,
     /// Used unless the operator has a template.
@@ -146,6 +149,7 @@ impl Installer {
             hosts: Vec::new(),
             near: NearRoutes::default(),
             certificates,
+            taken_port: None,
             has_server_names_hash: false,
             renderer: IncrementalRenderer::default(),
         }
@@ -194,6 +198,21 @@ impl Installer {
     /// [`InstallError`]. nginx then keeps its last configuration.
     pub async fn install_with_near_routes(&mut self, data: &ProxyData, near: &NearRoutes) -> Result<Installed, InstallError> {
         self.near.clone_from(near);
+        let last = fs::read_to_string(&self.files.config).unwrap_or_default();
+        self.taken_port = TakenPort::remembered_in(&last, &self.content.listen_tls);
+        let result = self.try_install(data).await;
+        let is_not_reloaded = matches!(result, Err(InstallError::Program(ProgramError::NotReloaded(_))));
+        // If HTTPS has worked before, the port belongs to nginx, and the reload has failed for another reason.
+        if is_not_reloaded && self.taken_port.is_none() && !last.contains("ssl_certificate") && !data.certificates().is_empty() {
+            self.taken_port = TakenPort::find(&self.content.listen_tls);
+            if self.taken_port.is_some() {
+                return self.try_install(data).await;
+            }
+        }
+        result
+    }
+
+    async fn try_install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
         let template = load_template(self.files.template.as_deref())?;
         let main_file = MainFile::read(&self.files.main_file).map_err(|error| file_error("read", &self.files.main_file, error))?;
         self.has_server_names_hash = main_file.sets_server_names_hash(&self.files.config);
@@ -250,6 +269,10 @@ impl Installer {
         let mut certificates = BTreeMap::new();
         let mut expiries = Vec::new();
         for (name, sites) in data.certificates() {
+            if let Some(taken) = &self.taken_port {
+                certificates.insert(name.to_owned(), Err(taken.reason()));
+                continue;
+            }
             let found = self.certificates.find(name);
             problems.extend(found.problem.map(|problem| format!("the certificate of {}: {problem}", list(&sites))));
             certificates.insert(name.to_owned(), found.files);
@@ -261,7 +284,10 @@ impl Installer {
         config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());
         problems.extend(findings.problems);
         self.faults = findings.faults;
-        let text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
+        let mut text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
+        if let Some(taken) = &self.taken_port {
+            text.text.push_str(&taken.comment());
+        }
         let own_text = if self.files.template.is_some() { Some(text.text.as_str()) } else { None };
         problems.extend(ignored_options::problems(&config, own_text));
         Ok(Rendered { text, config, problems })

@@ -45,6 +45,8 @@ mod servers;
 #[cfg(feature = "io")]
 mod service;
 mod settings;
+#[cfg(feature = "io")]
+mod taken_port;
 mod upstreams;
 
 pub use config::ProxyConfig;

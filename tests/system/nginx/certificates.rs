@@ -1,7 +1,7 @@
 //! Certificates that expire, are renewed, or are damaged.
 
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 use hivemind_nginx::{Installed, Installer, ProxyData};
 use hivemind_sections::HttpRoute;
 use hivemind_test_support::time_limit::TimedCommand as _;
+use hivemind_test_support::wait;
 use rcgen::{CertificateParams, KeyPair};
 
 use crate::backend::Backend;
@@ -59,11 +60,15 @@ impl Site {
         self.installer.install(&self.data).await.unwrap()
     }
 
+    fn listen_tls(&self) -> SocketAddr {
+        let settings = self.fixture.nginx.role_settings();
+        settings.iter().find_map(|setting| setting.strip_prefix("nginx.listen_tls=")).unwrap().parse().unwrap()
+    }
+
     /// The serial number of the certificate that clients get, if they get an answer of the service.
     fn served(&self) -> Option<String> {
         assert_eq!(self.fixture.get("plain.org", "/").0, 200);
-        let settings = self.fixture.nginx.role_settings();
-        let listen: SocketAddr = settings.iter().find_map(|setting| setting.strip_prefix("nginx.listen_tls=")).unwrap().parse().unwrap();
+        let listen = self.listen_tls();
         let url = format!("https://a.org:{}/", listen.port());
         let resolve = format!("a.org:{}:{}", listen.port(), listen.ip());
         let output =
@@ -181,4 +186,28 @@ async fn a_damaged_copy_does_not_count_as_the_last_valid_one() {
     assert!(installed.is_reloaded && installed.problems.iter().all(|problem| !problem.contains("last valid")), "{installed:?}");
     let config = fs::read_to_string(&site.fixture.nginx.files().config).unwrap();
     assert!(!config.contains(key.to_str().unwrap()), "nginx could not start with this key");
+}
+
+#[tokio::test]
+async fn a_taken_port_for_https_stops_only_the_routes_with_certificates() {
+    let mut site = Site::new().await;
+    site.write_certificate(60 * DAY, false);
+    let other_program = TcpListener::bind(site.listen_tls()).unwrap();
+    let problems = site.install().await.problems;
+    assert!(matches!(&problems[..], [problem] if problem.contains("roles.nginx.listen_tls")), "{problems:?}");
+    assert_eq!(site.fixture.get("a.org", "/").0, 503);
+
+    // The service has a new installer for each change.
+    site.installer = site.fixture.installer();
+    let second = Backend::start("two");
+    let first = std::mem::replace(&mut site.data.instances, vec![instance("web", second.address)]);
+    assert_eq!(site.install().await.problems, problems);
+    assert!(site.fixture.get("plain.org", "/").1.starts_with("two "));
+
+    drop(other_program);
+    // A child process of another test has a copy of the socket until it starts its program.
+    wait::until(|| "the port is free".to_owned(), || TcpStream::connect(site.listen_tls()).err());
+    site.data.instances = first;
+    assert!(site.install().await.problems.is_empty());
+    assert!(site.served().is_some());
 }

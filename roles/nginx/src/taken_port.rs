@@ -1,0 +1,62 @@
+//! Remembers that another program has the port for HTTPS.
+//!
+//! `nginx -t` accepts a port that is in use, because nginx itself may have it. So only a failed reload shows the conflict, and that is too
+//! slow to repeat for each change. The service `hivemind-nginx` has no memory, so a comment in the configuration names the sockets on that
+//! port. HTTPS is tried again when these change.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::net::SocketAddr;
+
+use hivemind_net::tcp_table::parse_entry;
+
+/// With `ProcSubset=pid`, a service does not see `/proc/net`.
+const SOCKET_TABLES: [&str; 2] = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
+/// The state of a listening socket in these tables.
+const LISTEN: &str = "0A";
+const INODE_COLUMN: usize = 9;
+const COMMENT_START: &str = "# HTTPS is off while these sockets listen:";
+
+/// The sockets that listen on the ports for HTTPS.
+#[derive(Debug, Default)]
+pub(crate) struct TakenPort {
+    ports: BTreeSet<u16>,
+    inodes: BTreeSet<u64>,
+}
+
+impl TakenPort {
+    /// `None` if the ports of these addresses are free.
+    pub(crate) fn find(addresses: &[SocketAddr]) -> Option<Self> {
+        // A kernel without IPv6 lacks the second table.
+        let tables = SOCKET_TABLES.map(|table| fs::read_to_string(table).unwrap_or_default());
+        let mut taken = TakenPort::default();
+        for line in tables.iter().flat_map(|table| table.lines()) {
+            let Some(socket) = parse_entry(line) else { continue };
+            if socket.state == LISTEN && addresses.iter().any(|address| address.port() == socket.local.port()) {
+                taken.ports.insert(socket.local.port());
+                taken.inodes.insert(line.split_whitespace().nth(INODE_COLUMN)?.parse().ok()?);
+            }
+        }
+        if taken.ports.is_empty() { None } else { Some(taken) }
+    }
+
+    /// The conflict that a configuration names, if it still exists.
+    pub(crate) fn remembered_in(config: &str, addresses: &[SocketAddr]) -> Option<Self> {
+        // The tables of a busy proxy are long.
+        if !config.contains(COMMENT_START) {
+            return None;
+        }
+        Self::find(addresses).filter(|taken| config.ends_with(&taken.comment()))
+    }
+
+    /// The last line of the configuration.
+    pub(crate) fn comment(&self) -> String {
+        format!("{COMMENT_START} {:?}\n", self.inodes)
+    }
+
+    /// Why no certificate is usable, and what to do.
+    pub(crate) fn reason(&self) -> String {
+        let ports: Vec<String> = self.ports.iter().map(ToString::to_string).collect();
+        format!("another program listens on port {}; stop it, or change `roles.nginx.listen_tls`", ports.join(" or "))
+    }
+}
