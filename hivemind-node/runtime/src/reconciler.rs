@@ -38,12 +38,20 @@ pub(crate) struct LateStart {
     pub(crate) handle: LateHandle,
 }
 
+/// Connects a reconciler to its node.
+pub(crate) struct ReconcilerChannels {
+    pub(crate) desired: watch::Receiver<Option<AnyDesiredState>>,
+    /// Closes when the role has stopped.
+    pub(crate) status: watch::Sender<ApplyStatus>,
+    /// The status of a role that uses this one, and so must stop first.
+    pub(crate) dependent: Option<watch::Receiver<ApplyStatus>>,
+}
+
 /// Spawns the task that applies each value of `desired`. When the sender of `desired` is dropped, the task stops the role and ends.
 pub(crate) fn spawn_reconciler(
     mut apply: Box<dyn AnyApply>,
     mut late_start: Option<LateStart>,
-    desired: watch::Receiver<Option<AnyDesiredState>>,
-    status: watch::Sender<ApplyStatus>,
+    ReconcilerChannels { desired, status, dependent }: ReconcilerChannels,
     problems: ProblemReporter,
     mut supervisor: Supervisor,
     tasks: &TaskTracker,
@@ -54,6 +62,9 @@ pub(crate) fn spawn_reconciler(
             .must_restart(reconcile(apply.as_mut(), &mut late_start, desired.clone(), &status, &problems), closed(desired.clone()))
             .await
         {}
+        if let Some(dependent) = dependent {
+            closed(dependent).await;
+        }
         stop_role(apply).await;
     });
 }
@@ -102,8 +113,8 @@ async fn reconcile(
 }
 
 /// Waits until the sender is dropped.
-async fn closed(mut desired: watch::Receiver<Option<AnyDesiredState>>) {
-    while desired.changed().await.is_ok() {}
+async fn closed<T>(mut receiver: watch::Receiver<T>) {
+    while receiver.changed().await.is_ok() {}
 }
 
 /// Starts the role if it has not started yet, and calls its `apply` once.
@@ -170,8 +181,7 @@ mod tests {
         spawn_reconciler(
             InstalledRole::from((NumberRole, apply)).take_apply().unwrap(),
             None,
-            desired,
-            status,
+            ReconcilerChannels { desired, status, dependent: None },
             ProblemReporter::new(drop),
             Supervisor::new("applies numbers", ProblemReporter::new(drop)),
             tasks,
@@ -253,6 +263,22 @@ mod tests {
         }
         assert_eq!(fixture.applied.recv().await, Some(6));
         assert!(fixture.applied.try_recv().is_err());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_role_stops_only_after_the_role_that_uses_it() {
+        let user = fixture();
+        let (world, _applied) = mpsc::channel(1);
+        let apply = InstalledRole::from((NumberRole, SlowApply { world })).take_apply().unwrap();
+        let (desired_in, desired) = watch::channel(None);
+        let channels = ReconcilerChannels { desired, status: watch::Sender::default(), dependent: Some(user.status) };
+        let supervisor = Supervisor::new("applies numbers", ProblemReporter::new(drop));
+        let tasks = TaskTracker::new();
+        spawn_reconciler(apply, None, channels, ProblemReporter::new(drop), supervisor, &tasks);
+        drop(desired_in);
+        assert!(tokio::time::timeout(STOP_GRACE, tasks.wait_until_empty()).await.is_err());
+        drop(user.desired_in);
+        tasks.wait_until_empty().await;
     }
 
     /// Applies old states slowly, as the delayed enactor did in the DynamoDB outage of October 2025.

@@ -13,7 +13,7 @@ use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::data::{Instance, NearRoutes, ProxyData};
 use crate::handle::{Handle, InstalledRoutes};
@@ -28,6 +28,8 @@ use crate::settings::ConfigSettings;
 
 /// A removed instance waits at most this long, whatever the settings say: it may fail requests.
 const REMOVAL_DELAY: Duration = Duration::from_millis(20);
+/// After a reload, the old workers of nginx accept requests for about 100 ms. This leaves room for a busy machine.
+const WORKER_OVERLAP: Duration = Duration::from_secs(1);
 /// The delays before retries after errors.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), MAX_BACKOFF);
 /// Longest delay between two retries. Also the time after which refused hosts and certificates are tested again.
@@ -360,8 +362,13 @@ impl Task {
         }
         resolvers.clear();
         let routing = Routing { data: state.data(), near: state.near_routes() };
-        if let Err(error) = self.target.install(&routing).await {
-            tracing::warn!(%error, "nginx has no DNS server until this daemon runs again");
+        match self.target.install(&routing).await {
+            // The DNS server stops after this role, and the old workers still need it.
+            Ok(installed) if installed.is_reloaded => sleep(WORKER_OVERLAP).await,
+            Ok(_) => {}
+            Err(error) => {
+                tracing::warn!(%error, "nginx has no DNS server until this daemon runs again");
+            }
         }
     }
 

@@ -124,9 +124,14 @@ fn with_a_resolver_nginx_learns_new_addresses_without_a_reload() {
     proxy.wait_for("second");
     assert_eq!(written(), before);
 
-    // Its only DNS server stops with the daemon.
-    daemon.stop();
-    assert!(!std::fs::read_to_string(config).unwrap().contains("web.service.hive"));
+    // Its only DNS server stops with the daemon, but not before nginx has the addresses.
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            wait::until(|| "the DNS server stops".to_owned(), || TcpStream::connect_timeout(&dns.parse().unwrap(), wait::TIMEOUT).err());
+            assert!(!std::fs::read_to_string(config).unwrap().contains("web.service.hive"));
+        });
+        daemon.stop();
+    });
     proxy.wait_for("second");
 }
 

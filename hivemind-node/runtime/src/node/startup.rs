@@ -42,7 +42,7 @@ use crate::handle::table_copies::TableCopies;
 use crate::handle::tunnels::Tunnels;
 use crate::port_trials::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
-use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
+use crate::reconciler::{ApplyStatus, LateHandle, LateStart, ReconcilerChannels, describe, spawn_reconciler, stop_role};
 use crate::registry;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::Seed;
@@ -174,15 +174,8 @@ pub(super) fn spawn_node(
     protocol_runtime: Option<&Handle>,
 ) -> Node {
     let tasks = TaskTracker::new();
-    let mut desired = Vec::new();
-    let mut applies = Vec::new();
     let StartedRoles { applies: started, metrics, handles, requests_in, requests, problems, new_problems, names, labels } = roles;
-    for (apply, name) in started.into_iter().zip(&names) {
-        let (desired_in, apply) =
-            apply.map(|(apply, late_start)| start_reconciler(apply, late_start, name.as_str(), &problems, &tasks)).unzip();
-        desired.push(desired_in);
-        applies.push(apply);
-    }
+    let (desired, applies) = start_reconcilers(started, &names, &problems, &tasks);
     let (shutdown_in, shutdown) = oneshot::channel();
     let (view_in, view) = watch::channel(None);
     let (status_in, driver_status) = watch::channel(driver.status());
@@ -242,19 +235,33 @@ pub(super) fn spawn_node(
 }
 
 type DesiredSender = watch::Sender<Option<hivemind_core::role::AnyDesiredState>>;
+type StatusReceiver = watch::Receiver<ApplyStatus>;
 
-fn start_reconciler(
-    apply: Box<dyn AnyApply>,
-    late_start: Option<LateStart>,
-    role: &str,
+/// Both lists have `None` for a role without an outer half.
+fn start_reconcilers(
+    halves: Vec<Option<OuterHalf>>,
+    names: &[SectionKind],
     problems: &ProblemBoard,
     tasks: &TaskTracker,
-) -> (DesiredSender, watch::Receiver<ApplyStatus>) {
-    let (desired_in, desired) = watch::channel(None);
-    let (status_in, status) = watch::channel(ApplyStatus::default());
-    let supervisor = problems.supervisor(&format!("applies the role {role}"));
-    spawn_reconciler(apply, late_start, desired, status_in, problems.reporter(role, "apply"), supervisor, tasks);
-    (desired_in, status)
+) -> (Vec<Option<DesiredSender>>, Vec<Option<StatusReceiver>>) {
+    let statuses: Vec<_> = names.iter().map(|_| watch::Sender::new(ApplyStatus::default())).collect();
+    let proxy = names.iter().position(|name| name.as_str() == "nginx").map(|position| statuses[position].subscribe());
+    let mut started = Vec::new();
+    for ((half, name), status) in halves.into_iter().zip(names).zip(statuses) {
+        let Some((apply, late_start)) = half else {
+            started.push((None, None));
+            continue;
+        };
+        let role = name.as_str();
+        let (desired_in, desired) = watch::channel(None);
+        started.push((Some(desired_in), Some(status.subscribe())));
+        // nginx may ask this DNS server until its own role has stopped.
+        let dependent = if role == "dns_processor" { proxy.clone() } else { None };
+        let channels = ReconcilerChannels { desired, status, dependent };
+        let supervisor = problems.supervisor(&format!("applies the role {role}"));
+        spawn_reconciler(apply, late_start, channels, problems.reporter(role, "apply"), supervisor, tasks);
+    }
+    started.into_iter().unzip()
 }
 
 /// Spawns the task that resolves the DNS names among the seeds, if there are any.
