@@ -84,4 +84,7 @@ pub(crate) struct ReaderState {
     pub(crate) needs_host: bool,
     /// A proxy that accepts clients, but lacks changes of the service: the reader itself, or one with a silent daemon.
     pub(crate) outdated_proxy: Option<String>,
+    /// The DNS servers with which it has no contact.
+    #[serde(default)]
+    pub(crate) silent_dns_servers: Vec<String>,
 }

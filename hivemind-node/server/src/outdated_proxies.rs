@@ -1,4 +1,4 @@
-//! Finds the proxies that a drain does not reach.
+//! Finds the proxies and DNS servers that a drain does not reach.
 //!
 //! nginx keeps its last configuration if it refuses a new one, or if its daemon stops. That only matters while it accepts clients: a dead
 //! machine must not hold up a rollout.
@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::forwarding::is_proxy;
+use crate::forwarding::{is_dns_server, is_proxy};
 
 /// A silent daemon cannot say where its nginx listens, so only the default ports are tried.
 const DEFAULT_PORTS: [u16; 2] = [80, 443];
@@ -40,15 +40,25 @@ pub(crate) async fn find(node: &NodeHandle, view: &View) -> Vec<OutdatedProxy> {
     JoinSet::from_iter(trials).join_all().await.into_iter().flatten().collect()
 }
 
-fn silent_proxies(view: &View) -> Vec<(&MemberInfo, IpAddr)> {
-    let runs = |host: &MemberInfo| {
-        view.member(host.node).is_some() && view.is_reachable(host.node) && !view.has_failed(host.node) && !view.is_restarting(host.node)
-    };
+/// The names of the DNS servers without contact. Their ports are unknown, so this includes dead machines.
+pub(crate) fn silent_dns_servers(view: &View) -> Vec<String> {
+    silent_hosts(view, is_dns_server).map(|host| host.name.to_string()).collect()
+}
+
+fn runs(view: &View, host: &MemberInfo) -> bool {
+    view.member(host.node).is_some() && view.is_reachable(host.node) && !view.has_failed(host.node) && !view.is_restarting(host.node)
+}
+
+fn silent_hosts(view: &View, has_role: fn(&MemberInfo) -> bool) -> impl Iterator<Item = &MemberInfo> {
     // The address of another ship leads elsewhere.
-    let is_in_reach = |host: &MemberInfo| host.site() == view.site() || !host.is_aboard();
-    let is_taken = |ip: IpAddr| view.members().any(|other| other.addresses.iter().any(|address| address.ip() == ip) && runs(other));
+    let is_in_reach = move |host: &MemberInfo| host.site() == view.site() || !host.is_aboard();
     let hosts = view.cluster_state.hosts().map(|host| &**host);
-    let silent = hosts.filter(|host| is_proxy(host) && !runs(host) && is_in_reach(host));
+    hosts.filter(move |host| has_role(host) && !runs(view, host) && is_in_reach(host))
+}
+
+fn silent_proxies(view: &View) -> Vec<(&MemberInfo, IpAddr)> {
+    let is_taken = |ip: IpAddr| view.members().any(|other| other.addresses.iter().any(|address| address.ip() == ip) && runs(view, other));
+    let silent = silent_hosts(view, is_proxy);
     let addresses = silent.flat_map(|host| host.addresses.iter().map(move |address| (host, address.ip())));
     addresses.take(MAX_ADDRESSES).filter(|(_, ip)| !is_taken(*ip)).collect()
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Stdio;
 
 use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
@@ -133,4 +134,25 @@ fn a_rollout_of_the_root_service_survives_the_daemon_and_keeps_the_drain_of_an_o
     assert_eq!(cluster.run("--rollout web --dry-run", "true").success(), "web1\n");
     web1.hivemind(&["service", "resume", "web"]).success();
     cluster.voter.poll(&["runs", "hosts", "web1"], |host: &Value| host["services"][0].is_null());
+}
+
+#[test]
+fn a_rollout_and_a_drain_name_a_dns_server_that_has_failed() {
+    let cluster = Cluster::new();
+    let (web1, _daemon) = cluster.start("web1");
+    let dns = Host::new();
+    let token = cluster.voter.create_token(&["--roles", "host,dns_processor"]);
+    let port = free_port();
+    let listen = format!("dns_processor.listen=127.0.0.1:{port}");
+    dns.join(&[&token, "--roles", "host,dns_processor", "--set", &listen], "dns1").success();
+    let dns_daemon = dns.start_daemon();
+    add_instance(&cluster, &web1, "web1");
+    until(|| "dns1 does not answer".to_owned(), || addresses(port, "web.service.hive")?.pop());
+    dns_daemon.kill();
+    cluster.voter.poll(&["members", "--failed"], |list: &Value| list["failed"][0]["name"] == "dns1");
+    wait_for_statuses(&cluster, "passing");
+
+    assert!(roll_out(&cluster, "--allow-outage", "good").success().contains("dns1"));
+    let drained = web1.hivemind(&["drain", "--wait"]);
+    assert!(drained.status == 0 && drained.stderr.contains("dns1"), "{drained:?}");
 }

@@ -14,6 +14,10 @@ pub struct Listeners {
     /// The proxies that accept clients, but have not got all changes. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outdated_proxies: Vec<OutdatedProxy>,
+    /// Up to eight hosts with a DNS server that are down or cut off. They may still answer with drained instances. Missing if
+    /// there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent_dns_servers: Vec<String>,
 }
 
 /// A proxy that may still send requests to drained instances: its nginx has not loaded a change, or runs without its daemon.

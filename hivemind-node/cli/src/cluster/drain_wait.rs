@@ -25,10 +25,10 @@ pub(crate) async fn wait_for_clients(client: &ApiClient, wait: bool, services: O
         return Ok(());
     }
     sleep(DRAIN_TIME).await;
-    confirm(client, services).await.map_err(|error| error.after("the drain is saved, but clients may still send requests"))
+    confirm(client, services, printer).await.map_err(|error| error.after("the drain is saved, but clients may still send requests"))
 }
 
-async fn confirm(client: &ApiClient, services: Option<&[&str]>) -> Result<(), CliError> {
+async fn confirm(client: &ApiClient, services: Option<&[&str]>, printer: &Printer) -> Result<(), CliError> {
     let is_affected =
         |proxy: &&OutdatedProxy| services.is_none_or(|services| services.iter().any(|name| proxy.affects(&names::label(name))));
     let mut attempts = 0;
@@ -39,6 +39,14 @@ async fn confirm(client: &ApiClient, services: Option<&[&str]>) -> Result<(), Cl
             answer => answer?,
         };
         let Some(OutdatedProxy { host, .. }) = listeners.outdated_proxies.iter().find(is_affected) else {
+            // Such a server is usually dead, which must not hold up the work on other hosts.
+            if !listeners.silent_dns_servers.is_empty() {
+                let hosts = listeners.silent_dns_servers.join(", ");
+                printer.note(&format!(
+                    "warning: no confirmation of the drain from {hosts}; a DNS server that is cut off still answers with drained \
+                     instances; see `hivemind problems`"
+                ));
+            }
             return if listeners.hosts.is_empty() { require_voters(client).await } else { Ok(()) };
         };
         attempts += 1;

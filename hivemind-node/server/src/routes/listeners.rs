@@ -40,6 +40,7 @@ async fn listeners(request: &RequestContext) -> Result<Response, ApiError> {
         view.member(view.node).filter(|own| is_dns_server(own) || is_proxy(own)).map(|own| own_listeners(&request.app, own, &view)),
     );
     body.outdated_proxies = outdated_proxies::find(node, &view).await;
+    let mut silent = BTreeSet::from_iter(outdated_proxies::silent_dns_servers(&view));
     if !matches!(request.client, ClientAddr::Member(_)) {
         let ask_in_place = |(place, member)| {
             let answer = ask(node.clone(), member);
@@ -51,10 +52,13 @@ async fn listeners(request: &RequestContext) -> Result<Response, ApiError> {
         for answer in answers.into_iter().filter_map(|(_, answer)| answer) {
             body.hosts.extend(answer.hosts);
             body.outdated_proxies.extend(answer.outdated_proxies);
+            silent.extend(answer.silent_dns_servers);
         }
     }
     body.outdated_proxies.sort();
     body.outdated_proxies.dedup();
+    silent.retain(|name| body.hosts.iter().all(|answered| answered.host != *name));
+    body.silent_dns_servers = silent.into_iter().take(MAX_ASKED).collect();
     request.respond(&view, &body)
 }
 

@@ -57,10 +57,14 @@ impl Readers {
         }
         while let Some(ended) = answers.join_next().await {
             if let Ok(Ok(Some(reader))) = ended {
-                state.silent_readers.retain(|name| *name != reader.name);
+                // A plain host does not know the DNS servers that have failed.
+                state.silent_readers.extend_from_slice(&reader.silent_dns_servers);
                 state.readers.push(reader);
             }
         }
+        state.silent_readers.retain(|name| state.readers.iter().all(|reader| reader.name != *name));
+        state.silent_readers.sort();
+        state.silent_readers.dedup();
     }
 
     async fn ask(self, reader: MemberInfo, question: Arc<Question>) -> Option<ReaderState> {
@@ -126,8 +130,9 @@ async fn read_state(connection: &mut Connection, reader: &MemberInfo, question: 
         state.needs_host = !pages.read(connection, reader).await?.iter().any(is_substitute);
     }
     if reaches_host {
-        let outdated = read_listeners(connection).await?.outdated_proxies;
-        state.outdated_proxy = outdated.into_iter().find(|proxy| proxy.affects(service)).map(|proxy| proxy.host);
+        let listeners = read_listeners(connection).await?;
+        state.silent_dns_servers = listeners.silent_dns_servers;
+        state.outdated_proxy = listeners.outdated_proxies.into_iter().find(|proxy| proxy.affects(service)).map(|proxy| proxy.host);
     }
     Some(state)
 }
