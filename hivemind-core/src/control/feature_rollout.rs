@@ -15,6 +15,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::state::ReplicatedState;
+use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{NodeName, Position, PublicKey};
 use crate::storage::{FEATURE_SUPPORT_KEY, MAX_CACHE_ENTRY, Write};
@@ -22,7 +23,7 @@ use crate::time::Time;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::codec;
 use crate::wire::event::Event;
-use crate::wire::feature::{AUTO_ENABLE_AFTER, FeatureName, FeatureProgress};
+use crate::wire::feature::{AUTO_ENABLE_AFTER, FeatureName, FeatureProgress, V0_1_3};
 use crate::wire::member_info::MemberInfo;
 
 /// The cache is written this often. A restart of the voter loses the time since then.
@@ -108,6 +109,18 @@ fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, 
     members.chain(absent.map(|(key, enrolled)| (key, &enrolled.name)))
 }
 
+/// Whether only an operator may enable a feature, because it could take instances out of the answers that clients get.
+///
+/// With `v0-1-3`, sites that name different datacenters of Consul get separate catalogs. Hosts can declare these names only afterwards,
+/// so the voters must assume that they differ. The hosts without a site count as one more site.
+pub(crate) fn needs_operator(feature: &FeatureName, state: &ClusterState) -> bool {
+    if feature.as_str() != V0_1_3 {
+        return false;
+    }
+    let sites: BTreeSet<Option<&str>> = state.hosts().filter(|host| host.performs("consul_api")).map(|host| host.site()).collect();
+    sites.len() > 1
+}
+
 /// A voter's knowledge about the features that it supports, and that are not enabled.
 #[derive(Debug, Default)]
 pub(crate) struct FeatureRollout {
@@ -156,12 +169,13 @@ impl FeatureRollout {
         self.pending.get(feature).filter(|_| !state.cluster_state.features().contains(feature)).map(|support| support.progress(state))
     }
 
-    /// The features that are not held back, and that every admitted host has supported for long enough.
+    /// The features that are not held back, need no operator, and that every admitted host has supported for long enough.
     pub(crate) fn due<'a>(&'a self, state: &'a ReplicatedState) -> impl Iterator<Item = &'a FeatureName> {
         let is_due = |feature: &FeatureName, support: &Support| {
             support.observed >= AUTO_ENABLE_AFTER
                 && support.position == state.cluster_state.position()
                 && !state.cluster_state.is_held(feature)
+                && !needs_operator(feature, &state.cluster_state)
                 && support.progress(state).remaining == Some(Duration::ZERO)
         };
         self.pending.iter().filter(move |(feature, support)| is_due(feature, support)).map(|(feature, _)| feature)

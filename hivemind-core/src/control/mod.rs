@@ -59,7 +59,7 @@ use std::collections::{BTreeSet, VecDeque};
 use imbl::OrdMap;
 
 pub use crate::released::control_plane::ControlOutput;
-pub(crate) use feature_rollout::FeatureRollout;
+pub(crate) use feature_rollout::{FeatureRollout, needs_operator};
 pub use follower_health::VoterProblem;
 use leader::Leader;
 pub(crate) use output::Output;

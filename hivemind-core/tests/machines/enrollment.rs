@@ -39,6 +39,7 @@ pub(crate) fn enroll(token: &str, node: &str, node_kind: NodeKind) -> Command {
 fn enrollment(token: &str, node: &str, name: &str, node_kind: NodeKind) -> Enrollment {
     let roles = match node_kind {
         NodeKind::Voter => vec![],
+        NodeKind::ConsulApi => vec![spec("consul_api", &[], &[])],
         NodeKind::Host | NodeKind::VotingHost => vec![spec("host", &["host"], &[])],
         NodeKind::RegionHost | NodeKind::RegionVoter => vec![spec("region-eu", &[], &[])],
         NodeKind::Subscriber | NodeKind::VotingSubscriber | NodeKind::PanickingRole => vec![spec("subscriber", &[], &["host"])],

@@ -33,6 +33,19 @@ impl Role for RegionHost {
     fn desired(&self, _: &View) {}
 }
 
+/// Has the name of the role that serves Consul's API.
+struct ConsulApi;
+
+impl Role for ConsulApi {
+    type Desired = ();
+
+    fn spec(&self) -> RoleSpec {
+        spec("consul_api", &[], &[])
+    }
+
+    fn desired(&self, _: &View) {}
+}
+
 /// A role that subscribes to the kind `host`, and maps each host to the version of its config.
 struct Subscriber;
 
@@ -78,6 +91,7 @@ pub(crate) enum NodeKind {
     VotingSubscriber,
     Host,
     Subscriber,
+    ConsulApi,
     /// Takes part in the region `eu`.
     RegionHost,
     /// A voter that also takes part in the region `eu`.
@@ -102,6 +116,7 @@ impl NodeKind {
             NodeKind::Host | NodeKind::VotingHost => vec![InstalledRole::new(Host)],
             NodeKind::Subscriber | NodeKind::VotingSubscriber => vec![InstalledRole::new(Subscriber)],
             NodeKind::RegionHost | NodeKind::RegionVoter => vec![InstalledRole::new(RegionHost)],
+            NodeKind::ConsulApi => vec![InstalledRole::new(ConsulApi)],
             NodeKind::PanickingRole => vec![InstalledRole::new(PanickingRole), InstalledRole::new(Subscriber)],
         }
     }

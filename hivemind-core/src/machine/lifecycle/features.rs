@@ -1,7 +1,9 @@
 //! Enables the features that all hosts have supported for long enough, and names the hosts that delay the others.
 
+use std::time::Duration;
+
 use crate::cluster_state::ClusterState;
-use crate::control::ControlPlane;
+use crate::control::{ControlPlane, needs_operator};
 use crate::events::EventLog;
 use crate::ids::NodeId;
 use crate::machine::Machine;
@@ -14,9 +16,14 @@ const MAX_NAMED: usize = 5;
 
 impl Machine {
     /// How far a feature is from being enabled automatically. `None` unless this node is a voter or learner, and supports the feature,
-    /// which is not enabled.
+    /// which is not enabled. It has no remaining time if only an operator may enable the feature.
     pub fn feature_progress(&self, feature: &FeatureName) -> Option<FeatureProgress> {
-        self.feature_rollout.progress(feature, self.control.as_ref()?.state()?)
+        let state = self.control.as_ref()?.state()?;
+        let mut progress = self.feature_rollout.progress(feature, state)?;
+        if needs_operator(feature, &state.cluster_state) {
+            progress.remaining = None;
+        }
+        Some(progress)
     }
 
     /// Whether this node knows that a feature is enabled. Its next writes may then be unreadable for older versions.
@@ -40,14 +47,25 @@ impl Machine {
         }
     }
 
-    /// The features that wait for hosts. One voter reports each: the leader, or the first voter that knows the feature if the leader does not.
+    /// The features that wait for hosts or for the operator. One voter reports each: the leader, or the first voter that knows the
+    /// feature if the leader does not.
     pub(crate) fn delayed_features(&self, state: &ClusterState) -> Vec<String> {
         let Some(control) = &self.control else { return Vec::new() };
         let describe = |feature: &FeatureName| {
             let knows_it = |node: &NodeId| state.member(*node).is_some_and(|member| member.features.contains(feature));
             let reporter = control.leader()?;
             let reporter = [reporter].into_iter().chain(state.voters().filter(|voter| !state.has_failed(*voter))).find(knows_it)?;
-            let lacking = (reporter == self.node() && !state.is_held(feature)).then(|| self.feature_progress(feature))??.lacking;
+            if reporter != self.node() || state.is_held(feature) {
+                return None;
+            }
+            let FeatureProgress { lacking, remaining, .. } = self.feature_rollout.progress(feature, control.state()?)?;
+            // Before the end of the day, this advice would close the way back too early.
+            if remaining == Some(Duration::ZERO) && needs_operator(feature, state) {
+                return Some(format!(
+                    "the feature {feature} waits for you: it gives separate catalogs to sites that differ in roles.consul_api.datacenter; \
+                     check the names with `hivemind consul status`, and run `hivemind features enable {feature}`"
+                ));
+            }
             let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
             let more = if lacking.len() > MAX_NAMED { " and more hosts (see `hivemind features list`)" } else { "" };
             Some(format!(

@@ -50,7 +50,7 @@ pub struct FeatureState {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delayed_by: Option<Vec<String>>,
     /// The seconds until all hosts have supported the feature for a day, as this voter counts them. The cluster enables it then, unless
-    /// it is held. Missing unless `delayed_by` is an empty list.
+    /// it is held. Missing unless `delayed_by` is an empty list. Also missing if only an operator may enable the feature.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due_in_s: Option<u32>,
 }

@@ -11,9 +11,13 @@ use serde_json::json;
 use super::lock_out;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
+use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
 const FEATURES: &str = "/api/v1/features";
+/// The only reason for which the cluster leaves a feature to the operator.
+const SEPARATE_CATALOGS: &str =
+    "sites that differ in roles.consul_api.datacenter get separate catalogs; `hivemind consul status` shows the names";
 
 /// Subcommands of `hivemind features`.
 #[derive(Clone, Debug, Subcommand)]
@@ -29,7 +33,7 @@ pub enum FeaturesSubcommand {
     Enable {
         #[command(flatten)]
         choice: FeatureChoice,
-        /// Do not ask if absent hosts may be locked out
+        /// Do not ask, even if absent hosts may be locked out
         #[arg(long)]
         yes: bool,
     },
@@ -94,8 +98,14 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &FeaturesSubcommand, pri
 async fn enable(client: &ApiClient, choice: &FeatureChoice, yes: bool, printer: &Printer) -> Result<(), CliError> {
     let effect = "if any of these absent hosts has an older version, this locks it out, and only an upgrade on the host itself helps";
     let asks_first = lock_out::asks_first(yes);
-    if asks_first && would_enable(client, choice).await? {
-        lock_out::ask(effect, &lock_out::absent_hosts(client).await?, printer)?;
+    if asks_first && let Some(pending) = would_enable(client, choice).await? {
+        let absent = lock_out::absent_hosts(client).await?;
+        lock_out::warn(effect, &absent, printer);
+        let may_separate = pending.iter().any(needs_operator);
+        if may_separate {
+            printer.note(&format!("warning: {SEPARATE_CATALOGS}"));
+        }
+        confirm(absent.is_empty() && !may_separate, printer)?;
     }
     change(client, Action::Enable, choice, printer).await?;
     if !asks_first {
@@ -104,10 +114,17 @@ async fn enable(client: &ApiClient, choice: &FeatureChoice, yes: bool, printer: 
     Ok(())
 }
 
-async fn would_enable(client: &ApiClient, choice: &FeatureChoice) -> Result<bool, CliError> {
+/// Whether all hosts support a feature, and the cluster still does not count its day.
+fn needs_operator(state: &FeatureState) -> bool {
+    state.due_in_s.is_none() && state.delayed_by.as_ref().is_some_and(Vec::is_empty)
+}
+
+/// The features that the command would enable, if any.
+async fn would_enable(client: &ApiClient, choice: &FeatureChoice) -> Result<Option<Vec<FeatureState>>, CliError> {
     let mut pending = client.get::<FeatureStates>(FEATURES).await?.features;
     pending.retain(|state| !state.feature.enabled && choice.name.as_ref().is_none_or(|name| name.as_str() == state.feature.name));
-    Ok(!pending.is_empty() && pending.iter().all(|state| !state.held && state.feature.unsupported_by.is_empty()))
+    let is_possible = !pending.is_empty() && pending.iter().all(|state| !state.held && state.feature.unsupported_by.is_empty());
+    Ok(is_possible.then_some(pending))
 }
 
 async fn change(client: &ApiClient, action: Action, choice: &FeatureChoice, printer: &Printer) -> Result<(), CliError> {
@@ -124,11 +141,14 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     if features.features.is_empty() {
         printer.note("this version has no optional features");
     }
-    for FeatureState { feature, held, delayed_by, due_in_s } in features.features.iter().filter(|state| !state.feature.enabled) {
+    for state in features.features.iter().filter(|state| !state.feature.enabled) {
+        let FeatureState { feature, held, delayed_by, due_in_s } = state;
         let name = &feature.name;
         if let Some(minutes) = due_in_s.map(|seconds| seconds.div_ceil(60)) {
             let condition = if *held { "if the hold is released, " } else { "" };
             printer.note(&format!("{condition}the cluster enables {name} in {} h {} min", minutes / 60, minutes % 60));
+        } else if needs_operator(state) {
+            printer.note(&format!("{name} waits for `hivemind features enable {name}`, because {SEPARATE_CATALOGS}"));
         } else if delayed_by.is_none() {
             printer.note(&format!("more hosts may lack {name}; ask a voter that supports it"));
         }
