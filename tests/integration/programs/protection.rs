@@ -56,6 +56,25 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
     assert!(is_closed(&voter, "kv") && run(&voter, "kv list .protected/").success().contains(MARK));
 }
 
+#[test]
+fn closing_a_table_again_keeps_its_exceptions() {
+    let (voter, _daemon) = Host::first_voter();
+    let admin = credential(&voter, "root", &["--right", "admin"]);
+    run(&voter, "kv set public/motd hello").success();
+    for (options, is_open) in [
+        ("--except public", true),
+        ("", true),
+        ("--ensure", true),
+        ("--no-exceptions", false),
+        ("--except public --ensure", true),
+        ("--no-exceptions --ensure", false),
+    ] {
+        run(&voter, format!("kv protect --all {admin} {options}").trim_end()).success();
+        let written = run(&voter, "kv set public/motd hello");
+        assert_eq!(written.status == 0, is_open, "{options}: {written:?}");
+    }
+}
+
 #[tokio::test]
 async fn no_route_ends_a_protection_or_shows_protected_records() {
     let voter = Host::new();

@@ -165,9 +165,12 @@ Example:
         /// Close the whole table, also for later keys. The grant 'read global/kv/*' then opens all but the protected paths
         #[arg(long, conflicts_with = "path")]
         all: bool,
-        /// With --all: leave only these paths open. Needs a credential with the right admin
+        /// With --all: leave only these paths open. Needs a credential with the right admin. Default: the exceptions stay
         #[arg(long, value_name = "PATH", conflicts_with_all = ["path", "off"])]
         except: Vec<String>,
+        /// With --all: end all exceptions. Needs a credential with the right admin
+        #[arg(long, conflicts_with_all = ["path", "off", "except"])]
+        no_exceptions: bool,
         /// End the protection. Needs a credential with the right admin
         #[arg(long)]
         off: bool,
@@ -202,7 +205,10 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
         KvSubcommand::Export { prefix } => keys.export(prefix, printer).await,
         KvSubcommand::Import { file } => keys.import(file, printer).await,
         KvSubcommand::Transaction { file } => keys.transaction(file, printer).await,
-        KvSubcommand::Protect { path, except, off, ensure, .. } => keys.protect(path.as_deref(), except, *off, *ensure, printer).await,
+        KvSubcommand::Protect { path, all, except, no_exceptions, off, ensure } => {
+            let replaces_exceptions = *all && (*off || *no_exceptions || !except.is_empty());
+            keys.protect(path.as_deref(), replaces_exceptions.then_some(except.as_slice()), *off, *ensure, printer).await
+        }
         KvSubcommand::Watch { prefix } => keys.watch(prefix, printer).await,
     }
 }

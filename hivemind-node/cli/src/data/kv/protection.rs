@@ -47,6 +47,10 @@ fn checked_path(path: &str) -> Result<&str, CliError> {
     Ok(path)
 }
 
+fn checked_paths(paths: &[String]) -> Result<Vec<String>, CliError> {
+    paths.iter().map(|path| checked_path(path).map(str::to_owned)).collect()
+}
+
 fn mark_step(path: &str, is_set: bool) -> StepBody {
     let action = if is_set { "set" } else { "delete" };
     StepBody { action: action.to_owned(), key: mark_of(path), value: is_set.then(|| Content::Text(String::new())), ..StepBody::default() }
@@ -78,9 +82,9 @@ impl Table {
         if path == ALL_KEYS { require_feature(&self.client, "closing a whole table").await } else { Ok(()) }
     }
 
-    async fn plan_protection(&self, path: &str, exceptions: &[String], is_protected: bool) -> Result<Plan, CliError> {
+    async fn plan_protection(&self, path: &str, exceptions: Option<&[String]>, is_protected: bool) -> Result<Plan, CliError> {
         let mut plan = Plan::new("path", format!("{}/{path}", self.client.full_name(&self.name)));
-        if !exceptions.is_empty() || (path == ALL_KEYS && !is_protected) {
+        if let Some(exceptions) = exceptions {
             let present = self.exceptions().await?;
             plan.compare_lists("except", &present, Some(exceptions));
             for step in exception_steps(&present, exceptions) {
@@ -108,31 +112,31 @@ impl Table {
     }
 
     /// It uses a transaction, which a cluster without the feature refuses. A plain key would protect nothing there.
-    /// Without a path, it closes the whole table.
+    /// Without a path, it closes the whole table. Without `exceptions`, the present ones stay.
     pub(super) async fn protect(
         &self,
         path: Option<&str>,
-        exceptions: &[String],
+        exceptions: Option<&[String]>,
         is_off: bool,
         ensure: EnsureArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
         let named = path.map(checked_path).transpose()?;
-        let exceptions = exceptions.iter().map(|path| checked_path(path).map(str::to_owned)).collect::<Result<Vec<_>, _>>()?;
+        let exceptions = exceptions.map(checked_paths).transpose()?;
         let path = named.unwrap_or(ALL_KEYS);
         let grant = format!("read */{}/{path}", self.name);
         if !is_off {
             self.check_can_protect(path).await?;
         }
         if ensure.is_on {
-            return ensure.run(&self.client, printer, async || self.plan_protection(path, &exceptions, !is_off).await).await;
+            return ensure.run(&self.client, printer, async || self.plan_protection(path, exceptions.as_deref(), !is_off).await).await;
         }
-        if named.is_none() {
-            for step in exception_steps(&self.exceptions().await?, &exceptions) {
-                self.transact(vec![step]).await?;
-            }
+        let present = if named.is_none() { self.exceptions().await? } else { Vec::new() };
+        let exceptions = exceptions.as_ref().unwrap_or(&present);
+        for step in exception_steps(&present, exceptions) {
+            self.transact(vec![step]).await?;
         }
-        let but = if exceptions.is_empty() { String::new() } else { format!(", except {}", listed(&exceptions)) };
+        let but = if exceptions.is_empty() { String::new() } else { format!(", except {}", listed(exceptions)) };
         let shown = named.map_or_else(|| format!("the table {}{but}", self.name), str::to_owned);
         let key = mark_of(path);
         let (action, value) = match (is_off, self.protected_paths(path).await?.iter().any(|known| known == path)) {
