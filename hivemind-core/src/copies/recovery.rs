@@ -84,11 +84,18 @@ impl RegionCopies {
         let state = host.own.cluster_state.filter(|_| has_quorum).ok_or(RegionRecoveryError::NoQuorum)?;
         let node = host.node;
         let own = self.region_copies(host);
-        // This node knows only of its neighbors whether others hear them.
         let neighbors = state.neighborhood_of(node).into_iter().flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
+        let mut watched: BTreeSet<NodeId> = neighbors.collect();
+        // This node probes only its neighbors, so the leader's verdict counts for the other voters. The leader may withhold that after
+        // a mass failure, so it must not block an operator who has selected a copy.
+        if selected.is_none()
+            && let Some((_, region)) = state.region(name)
+        {
+            watched.extend(region.reported.iter().copied().filter(|voter| state.is_member(*voter) && !state.has_failed(*voter)));
+        }
         let is_heard = |other: &NodeId| state.restarting_until(*other).is_none() && !host.unreachable.contains(other);
         let has_answered = |other: &NodeId| *other == node || others.iter().any(|host| host.node == *other);
-        let unanswered: BTreeSet<NodeId> = neighbors.filter(|other| is_heard(other) && !has_answered(other)).collect();
+        let unanswered: BTreeSet<NodeId> = watched.into_iter().filter(|other| is_heard(other) && !has_answered(other)).collect();
         let copy = choose((state, name), selected, &own, (others, &unanswered))?;
         check_content(state, name, copy)?;
         if is_disk_full {

@@ -229,6 +229,32 @@ fn a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered(conten
     assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { own: None, .. })), "{refused:?}");
 }
 
+#[test]
+fn a_voter_in_another_neighborhood_is_lost_only_when_it_has_failed() {
+    let mut net = Content::Records.network();
+    net.settings.control.neighborhoods.max_members = 4;
+    net.settings.control.neighborhoods.min_members = 1;
+    let mut net = cluster_of(net, &HOSTS);
+    commit(&mut net, "v1", Content::Records.creation(5));
+    net.run(seconds(10));
+    assert!(put(&mut net, "v1", "a"));
+    // Not all five can be neighbors of v1.
+    for silent in HOSTS {
+        let mut others = all_copies(&net);
+        others.retain(|host| host.host.as_str() != silent);
+        for host in &mut others {
+            host.copies.clear();
+        }
+        let input = MachineInput::PlanRegionRecovery { name: eu(), selected: None, others };
+        let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("v1", input) else { panic!("v1 does not run") };
+        assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { .. })), "{silent}: {refused:?}");
+    }
+    kill(&mut net, &HOSTS[1..]);
+    net.run(seconds(90));
+    recover_region(&mut net, "r1", None);
+    assert_eq!(keys(&mut net, "v1").unwrap(), ["a"]);
+}
+
 fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later(content: Content) {
     let mut net = content.cluster(&HOSTS[..4]);
     assert!(put(&mut net, "v1", "secret"));
