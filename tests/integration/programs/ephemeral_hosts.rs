@@ -145,3 +145,21 @@ fn a_gone_host_leaves_no_queue_to_its_successor_and_can_be_evicted() {
     assert_eq!(voter.hivemind(&["evict", "web1", "--json"]).json::<Value>()["token"]["usable"], false);
     assert_eq!(Host::new().join(&[&token], "web1").status, 1);
 }
+
+#[test]
+fn an_ephemeral_host_that_shuts_down_refuses_new_events_and_delivers_the_others() {
+    let (voter, voter_daemon) = Host::first_voter();
+    let host = machine(&voter.create_token(&["--ephemeral"]), "");
+    let mut daemon = host.spawn_daemon(&[]);
+    member_id(&host);
+    let queue = || host.hivemind_with_input(&["stream", "append", "--queue", "events", "web1.a"], "event\n");
+    voter_daemon.signal(Signal::STOP);
+    queue().success();
+    daemon.signal(Signal::TERM);
+    daemon.wait_for_log("waits for the delivery");
+    let refused = queue();
+    assert_eq!(refused.status, 1, "{refused:?}");
+    voter_daemon.signal(Signal::CONT);
+    assert_eq!(daemon.wait(), Some(0));
+    voter.poll(&["stream", "show", "events"], |shown: &Value| shown["stream"]["records"] == 1);
+}

@@ -32,6 +32,8 @@ const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum time for a node to notice that it has left.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The extra time for queued events at a shutdown. With the last report and the leave, it fits into the 30 s of the systemd unit.
+const SHUTDOWN_DELIVERY_TIMEOUT: Duration = Duration::from_secs(17);
 /// Maximum number of addresses that an error lists.
 const MAX_LISTED: usize = 4;
 
@@ -182,9 +184,17 @@ pub(super) async fn remove_certificate_when_gone(node: NodeHandle, folder: PathB
 
 impl Node {
     /// Leaves the cluster because the machine shuts down. It waits for at most 5 s, and only logs a failure: the cluster forgets an
-    /// [ephemeral](Self::is_ephemeral) node anyway. Before that, queued events get up to 4 s.
+    /// [ephemeral](Self::is_ephemeral) node anyway. Before that, its queue refuses new events, and delivers the others for up to 20 s.
     pub async fn leave_for_shutdown(&self) {
-        let count = EventQueue::of(self.handle()).flush().await;
+        let queue = EventQueue::of(self.handle());
+        let count = queue.close().await;
+        if count > 0 {
+            tracing::info!(count, "this ephemeral host waits for the delivery of its queued events");
+            // Clients should not get its instances meanwhile.
+            let delivery = async { tokio::join!(self.announce_shutdown(), queue.until_none_waits()) };
+            let _ = timeout(SHUTDOWN_DELIVERY_TIMEOUT, delivery).await;
+        }
+        let count = queue.flush().await;
         if count > 0 {
             tracing::warn!(count, "this ephemeral host stops with queued events; only its data folder has them");
         }

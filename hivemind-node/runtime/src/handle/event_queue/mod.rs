@@ -12,6 +12,7 @@ mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use std::{fs, io};
@@ -38,7 +39,7 @@ use self::length_reports::{Reports, report_lengths};
 pub use self::listing::Selection;
 use self::region_queue::{Lengths, RegionQueue, total};
 use self::sender::Sender;
-use self::store::{Fate, NewEvents, Shortage};
+use self::store::{Fate, NewEvents, Shortage, Store};
 use super::NodeHandle;
 use super::group_calls::group_of;
 use crate::outbox::{FOLDER, QUEUE_FOLDER};
@@ -59,6 +60,8 @@ pub(crate) struct Queues {
     /// The credentials whose secrets the queues have held since the start.
     credentials: watch::Sender<BTreeSet<CredentialId>>,
     reports: Reports,
+    /// Whether new events are refused, because the host shuts down and may never return.
+    is_closed: Arc<AtomicBool>,
     tasks: TaskTracker,
 }
 
@@ -76,6 +79,7 @@ impl Queues {
             lengths: watch::Sender::default(),
             credentials: watch::Sender::default(),
             reports: Reports::default(),
+            is_closed: Arc::default(),
             tasks: tasks.clone(),
         }
     }
@@ -172,7 +176,15 @@ impl<'a> EventQueue<'a> {
         });
         let new = NewEvents { stream: stream.clone(), caller, digest, events };
         let limit = storage.max_bytes;
-        let added = self.queue_for(client.region(), storage).run(move |store| store.add(new, limit)).await?;
+        let is_closed = Arc::clone(&self.node.queues.is_closed);
+        let add = move |store: &mut Store| {
+            // The store is locked here, so no event follows the count of a closed queue.
+            if is_closed.load(Ordering::SeqCst) {
+                return Err(io::Error::other("the host is shutting down"));
+            }
+            store.add(new, limit)
+        };
+        let added = self.queue_for(client.region(), storage).run(add).await?;
         added.map_err(|shortage| match shortage {
             Shortage::Limit => ClientError::QueueFull { limit },
             Shortage::Disk => unusable("its disk is almost full; free some space, or restore the link to the region"),
@@ -225,18 +237,34 @@ impl<'a> EventQueue<'a> {
         total(&self.node.queues.lengths.borrow())
     }
 
-    /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns how many remain.
-    pub async fn flush(self) -> u64 {
-        let queues = self.all_queues();
-        if queues.is_empty() {
-            return 0;
-        }
-        for queue in queues {
+    /// Waits until the [length](Self::length) includes all stored events.
+    async fn until_counted(self) {
+        for queue in self.all_queues() {
             // Its length is known once it is open. Its sender reports an error.
             let _ = queue.run(|_| Ok(())).await;
         }
+    }
+
+    /// Refuses new events from now on. Returns how many wait.
+    pub(crate) async fn close(self) -> u64 {
+        self.node.queues.is_closed.store(true, Ordering::SeqCst);
+        self.until_counted().await;
+        self.length().waiting
+    }
+
+    /// Ends when each event is delivered or set aside.
+    pub(crate) async fn until_none_waits(self) {
         let mut lengths = self.node.queues.lengths.subscribe();
-        let _ = timeout(DELIVERY_TIMEOUT, lengths.wait_for(|lengths| total(lengths).waiting == 0)).await;
+        lengths.wait_for(|lengths| total(lengths).waiting == 0).await.expect("the node has a sender of the channel");
+    }
+
+    /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns how many remain.
+    pub async fn flush(self) -> u64 {
+        if self.all_queues().is_empty() {
+            return 0;
+        }
+        self.until_counted().await;
+        let _ = timeout(DELIVERY_TIMEOUT, self.until_none_waits()).await;
         let _ = timeout(REPORT_TIMEOUT, self.node.queues.reports.flush(self.length())).await;
         let length = self.length();
         length.waiting + length.set_aside
