@@ -30,7 +30,7 @@ use std::time::Duration;
 
 use clap::Parser as _;
 use hivemind_api::model::{DaemonSettings, Reloaded};
-use hivemind_core::machine::Phase;
+use hivemind_core::machine::{HaltReason, Phase};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
@@ -52,7 +52,7 @@ use crate::legacy::serves_former_names;
 use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
 use crate::settings_reload::RunningSettings;
 use hivemind_runtime::enroll::has_certificate;
-use hivemind_runtime::{Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
+use hivemind_runtime::{EventQueue, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
 use hivemind_server::{HttpLimits, HttpListener, HttpSettings, SettingsRequest, tls_for_browsers, web_hook_settings};
 use hivemind_services::syslog::Syslog;
 use hivemind_services::web_hooks::WebHookTask;
@@ -198,6 +198,9 @@ async fn run_node(
         daemon.announce_restart(node.handle()).await;
         node.transfer_leadership().await;
     }
+    if end == Err(StopReason::Halted(HaltReason::Left)) {
+        warn_of_queued_events(node.handle());
+    }
     let stop_all = async {
         tokio::join!(http.stop(), web_hooks.stop());
         syslog.stop().await;
@@ -218,6 +221,15 @@ async fn run_node(
             Ok(NodeEnd::StartsAgain(Box::new(daemon.running)))
         }
         Err(reason) => Err(reason.into()),
+    }
+}
+
+/// Another host can remove this one before it has heard of the latest events.
+fn warn_of_queued_events(node: &NodeHandle) {
+    let length = EventQueue::of(node).length();
+    let count = length.waiting + length.set_aside;
+    if count > 0 {
+        tracing::warn!(count, "this host was removed with queued events; to deliver them, keep its data folder when it joins again");
     }
 }
 

@@ -195,7 +195,7 @@ fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() 
     assert!(Command::new("cp").arg("-a").arg(&folder).arg(host.path("saved")).timed_output().unwrap().status.success());
     assert_eq!(run(&host, "queue retry --stream late --json").json::<EventCount>().count, 2);
     // As if the retry had removed nothing yet.
-    let _daemon = restart(&host, daemon, || {
+    let mut daemon = restart(&host, daemon, || {
         for file in fs::read_dir(host.path("saved")).unwrap().map(Result::unwrap) {
             if file.file_name() == "start" || !folder.join(file.file_name()).exists() {
                 fs::rename(file.path(), folder.join(file.file_name())).unwrap();
@@ -215,6 +215,12 @@ fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() 
     }
     run(&voter, "member delete ship1").success();
     voter.poll(&["queue", "list"], is_listed);
+
+    daemon.wait_for_log("removed with queued events");
+    assert_eq!(daemon.wait(), Some(5));
+    // The tool accepts a folder with a queue, but the cluster admits no evicted key.
+    let refused = host.hivemind(&["join", &voter.create_token(&[])]);
+    assert!(refused.status == 1 && refused.stderr.contains("revoked"), "{refused:?}");
 }
 
 #[test]

@@ -13,6 +13,7 @@ use hivemind_daemon::joining::{Contacts, lacks_voter_role};
 use hivemind_daemon::roles::{HOST_ROLE, VOTER_ROLE};
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate, is_ephemeral};
+use hivemind_runtime::outbox;
 use hivemind_storage::DataFolderSetup;
 use tokio::time::{Instant, timeout};
 
@@ -163,10 +164,12 @@ async fn enroll_host(settings: &NodeSettings, token: &JoinToken, printer: &Print
 /// a member of the same name that lost its certificate, or that a restored cluster may not know. It keeps its key, and its copies of regions.
 /// A host of a ship may always do so, because its data folder does not show that the shore refuses it.
 fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Result<(), CliError> {
+    // It may have been removed with events that only this folder has.
+    let has_queue = data_dir.join(outbox::FOLDER).join(outbox::QUEUE_FOLDER).exists();
     match hivemind_storage::read_identity(data_dir).map_err(CliError::refused)? {
         Some((Some(identity), _))
             if identity.name == *name
-                && (is_aboard || !has_certificate(data_dir) || is_ephemeral(data_dir) || may_be_forgotten(&identity)) =>
+                && (is_aboard || has_queue || !has_certificate(data_dir) || is_ephemeral(data_dir) || may_be_forgotten(&identity)) =>
         {
             Ok(())
         }
