@@ -7,6 +7,9 @@ use hivemind_node::http::model::{Problems, ServiceInstance, ServiceStatus, Servi
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;
+use serde_json::Value;
+
+use crate::faulty_proxy::{FaultyProxy, problem};
 
 /// The first voter of a new cluster, which publishes its host and answers DNS queries at the port.
 fn host_with_dns(dns_port: u16) -> Host {
@@ -121,4 +124,21 @@ fn resume_with_wait_ends_a_drain_only_after_a_new_passing_check() {
 
     host.hivemind(&["service", "create", "unchecked", "--port", "81"]).success();
     assert_eq!(host.hivemind(&["service", "resume", "unchecked", "--wait"]).status, 1);
+}
+
+#[test]
+fn a_drain_with_wait_fails_if_it_may_have_missed_an_instance_of_the_registry() {
+    let (voter, voter_daemon) = Host::first_voter();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&[])], "web1").success();
+    let _daemon = host.start_daemon();
+    host.hivemind(&["service", "create", "web", "--port", "80"]).success();
+    voter_daemon.kill();
+    let by_id: Value = host.hivemind(&["service", "drain", "--id", "web:80", "--json"]).json();
+    assert_eq!(by_id["incomplete"], Value::Null);
+
+    // The tool then skips its question to the proxies, which would fail too.
+    let proxy = FaultyProxy::start(&host, |head| head.contains("/listeners").then(|| problem(403, "forbidden")));
+    let by_name = proxy.tool(&host, "service drain web --wait");
+    assert!(by_name.status == 4 && by_name.stderr.contains("--id"), "{by_name:?}");
 }

@@ -281,6 +281,9 @@ pub struct ServiceChangeResult {
     /// Why it may have missed an instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// Whether the voters did not answer, so that a repetition may find further instances in the registry.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
     /// Only from the routes `check`: the health of each instance with a check, by its id. It is failing until all its checks have new results.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub health: BTreeMap<String, ReportBody>,
@@ -289,6 +292,6 @@ pub struct ServiceChangeResult {
 impl ServiceChangeResult {
     /// The result with these fields.
     pub fn new(result: HostServicesResult, warning: Option<String>) -> Self {
-        ServiceChangeResult { result, warning, health: BTreeMap::new() }
+        ServiceChangeResult { result, warning, incomplete: false, health: BTreeMap::new() }
     }
 }

@@ -258,6 +258,13 @@ async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Labe
     // An id does not show its service.
     let label = service.service.as_ref().map(|selector| [selector.name.as_str()]);
     wait_for_clients(client, wait, label.as_ref().map(|label| &label[..]), printer).await?;
+    // A script stops the service next.
+    if wait && result.incomplete {
+        return Err(CliError::ResultUnknown(format!(
+            "drained {}, but the registry may have further instances; repeat the command, or select each instance with --id",
+            names(&result)
+        )));
+    }
     printer
         .result(&result, |result| format!("drained {}: clients do not get it until `hivemind service resume {service}`\n", names(result)))
 }

@@ -8,7 +8,7 @@ use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NotFound, 
 use hivemind_api::model::{
     ApiErrorKind, DrainBody, HostServicesResult, InstanceRegistration, ReportBody, ReportedStatus, ServiceChangeResult, ServiceRegistration,
 };
-use hivemind_client::ApiNode as _;
+use hivemind_client::{ApiNode as _, ClientError};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::{SERVICES_2, SESSIONS};
@@ -208,7 +208,7 @@ fn requester(request: &RequestContext, by: Addressing) -> Requester {
 }
 
 /// The instances of the registry on this host that a change may concern. The error says why they are not known.
-async fn in_registry(request: &RequestContext, view: &View, change: &Change) -> Result<Vec<ServiceEntry>, String> {
+async fn in_registry(request: &RequestContext, view: &View, change: &Change) -> Result<Vec<ServiceEntry>, ClientError> {
     let target = match change {
         Change::Drain(target, _) | Change::Remove(target) | Change::ResumeChecked(target) => target,
         // They have no checks, and a client repeats this while it waits, so it does not ask the voters.
@@ -222,7 +222,7 @@ async fn in_registry(request: &RequestContext, view: &View, change: &Change) -> 
     };
     let Some((service, own)) = service.zip(view.member(view.node)) else { return Ok(Vec::new()) };
     let found = timeout(REGISTRY_PATIENCE, own_instances(&request.app.handle, own, &service.name)).await;
-    found.map_err(|_| "the voters did not answer in time".to_owned())?.map_err(|error| error.to_string())
+    found.unwrap_or(Err(ClientError::Unavailable))
 }
 
 async fn send(request: &RequestContext, by: Addressing, change: Change) -> Result<Response, ApiError> {
@@ -236,10 +236,14 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
     to_host.may_defer = matches!(change, Change::Define(_));
     to_host.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let mut warning = None;
+    let mut incomplete = false;
     to_host.in_registry = in_registry(request, &view, &change).await.unwrap_or_else(|error| {
         if matches!(change, Change::Drain(_, Some(_)) | Change::Remove(_)) {
+            // An id selects one instance, so a success has missed none. A ship must be able to deploy for weeks without its link.
+            incomplete = error.is_temporary() && by == Addressing::Name && !view.cluster_state.is_aboard(view.node);
+            let reason = if error == ClientError::Unavailable { "the voters did not answer in time".to_owned() } else { error.to_string() };
             warning = Some(format!(
-                "cannot read the registry: {error}; if it has this service on this host, repeat the command later. If this host is cut \
+                "cannot read the registry: {reason}; if it has this service on this host, repeat the command later. If this host is cut \
                  off, proxies may send requests here until the port closes"
             ));
         }
@@ -260,6 +264,7 @@ async fn send(request: &RequestContext, by: Addressing, change: Change) -> Resul
     }
     let services = if by == Addressing::Id { vec![request.path_parameter(0).to_owned()] } else { concerned };
     let mut result = ServiceChangeResult::new(HostServicesResult { services, dry_run }, warning);
+    result.incomplete = incomplete;
     if matches!(change, Change::Recheck(_)) {
         result.health = health_by_id(&response.services);
     }
