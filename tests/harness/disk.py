@@ -140,7 +140,8 @@ def _live_blocks(files: Files, present: dict[Path, bytes]) -> list[tuple[Path, i
     if files is Files.RECORDS:
         # Each file gets the same chance. Otherwise, the small files of the indexes would rarely be hit.
         most = max((len(_offsets(content)) for content in present.values()), default=0)
-        offsets = {path: _offsets(content) for path, content in present.items()}
+        # The daemon may have been paused just after it created a file.
+        offsets = {path: _offsets(content) for path, content in present.items() if _written_length(content)}
         return [(path, found[number % len(found)]) for path, found in offsets.items() for number in range(most)]
     paths = list(present)[-1:] if files is Files.SNAPSHOT else list(present)
     blocks = [(path, offset) for path in paths for offset in _offsets(present[path])]
