@@ -1,12 +1,14 @@
 """Starts the networks, machines and offices of a layout, with the commands and the narrow grants of the guides."""
 
+import contextlib
 import itertools
 import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from http import HTTPStatus
 from pathlib import Path
 
-from harness import PROGRAMS, Cluster, Router, run, until
+from harness import PROGRAMS, Cluster, Router, run, send, until
 from harness.links import Internet, Shape, Uplink
 
 from .application import Application
@@ -26,6 +28,8 @@ AT_SEA = Shape(round_trip=0.2, bits_per_second=2_000_000)
 DEPLOYER = "deployer"
 #: The size of the disk of each voter.
 DISK_BYTES = 4 << 30
+#: In seconds. A daemon waits at most 8 s for the problems that the voters know.
+PROBLEMS_TIMEOUT = 10
 
 
 class Company(Cluster):
@@ -170,12 +174,16 @@ class Company(Cluster):
         return {host.name: self.machines[host].nginx.reloads() for host in self.layout.proxies}
 
     def problems(self, site: Site) -> list[Problem]:
-        """What the first running daemon tells an operator in this site."""
+        """What an operator in this site learns from the first daemon that answers. A paused one does not."""
         machines = [self.machines[host] for host in self.layout.hosts_for(site)]
         for machine in machines:
             if machine.program.is_running():
-                return [Problem(found["member"], found["kind"], found["message"]) for found in machine.api("problems")["problems"]]
-        raise ConnectionError(f"no daemon runs in {site.name}")
+                with machine.entered(), contextlib.suppress(TimeoutError):
+                    answer = send(machine.ports.http, "GET", "/api/v1/problems", timeout=PROBLEMS_TIMEOUT)
+                    if answer.status != HTTPStatus.OK:
+                        raise ConnectionError(f"{machine.name} lists no problems: {answer}")
+                    return [Problem(found["member"], found["kind"], found["message"]) for found in answer.json()["problems"]]
+        raise ConnectionError(f"no daemon answers in {site.name}")
 
     def is_whole(self) -> bool:
         """Asserts that all hosts are members, and that all DNS servers and proxies serve all instances."""

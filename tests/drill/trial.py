@@ -31,7 +31,8 @@ from .users import Users
 BETWEEN_REQUESTS = 0.7
 BETWEEN_TASKS = 2
 BETWEEN_DELIVERIES = 5
-BETWEEN_PROBLEM_LISTS = 3
+#: A host shows a lost quorum after 15 s, and one list must follow before an outage has lasted for 20 s.
+BETWEEN_PROBLEM_LISTS = 2
 #: The next event of a round meets a cluster that is still reacting to the previous one.
 BETWEEN_EVENTS = 2
 #: Longer than `longest_delay` of nginx, so that each reload counts for the round that has caused it.
