@@ -27,7 +27,8 @@ impl Follower {
     fn read_until_created(&mut self, label: &str) -> Vec<String> {
         let mut positions = Vec::new();
         for line in self.lines.by_ref() {
-            let logged: LoggedEvent = serde_json::from_str(&line.unwrap()).unwrap();
+            let line = line.unwrap();
+            let logged: LoggedEvent = serde_json::from_str(&line).unwrap_or_else(|error| panic!("before {label}: {line}: {error}"));
             positions.push(logged.position);
             if matches!(logged.event, Event::CredentialCreated { label: created, .. } if created == label) {
                 return positions;

@@ -23,6 +23,8 @@ pub(super) async fn follow(node: &NodeHandle, history: &History) {
     let mut events = node.events();
     let mut reports = node.reports();
     let mut views = node.clone();
+    // The driver sends an event before its view, so the feed can begin between the two. It answers a request only after both.
+    node.history().await;
     let Some(first) = node.wait_for_view(|_| true).await else { return };
     let known = first.cluster_state.position();
     let mut follower = Follower { history, names: MemberNames::new(first) };
