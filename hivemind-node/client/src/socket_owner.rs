@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::{fs, io};
 
+use hivemind_net::internal::open_tcp_tables;
 use hivemind_net::tcp_table::{TcpSocketEntry, canonical, parse_entry};
 
-/// The kernel's tables of TCP sockets.
-const SOCKET_TABLES: [&str; 2] = ["/proc/net/tcp", "/proc/net/tcp6"];
-/// Socket states in these tables.
+/// Socket states in the kernel's tables.
 const ESTABLISHED: &str = "01";
 const LISTEN: &str = "0A";
 
@@ -17,8 +16,8 @@ const LISTEN: &str = "0A";
 /// # Errors
 /// The kernel's tables cannot be read, or have no listener.
 pub(super) fn users_of_server(client: SocketAddr, server: SocketAddr) -> io::Result<BTreeSet<u32>> {
-    let tables: Vec<String> = SOCKET_TABLES.iter().map(fs::read_to_string).collect::<io::Result<_>>()?;
-    let sockets: Vec<TcpSocketEntry<'_>> = tables.iter().flat_map(|table| table.lines()).filter_map(parse_entry).collect();
+    let tables = io::read_to_string(open_tcp_tables()?)?;
+    let sockets: Vec<TcpSocketEntry<'_>> = tables.lines().filter_map(parse_entry).collect();
     let users = find_users(&sockets, canonical(client), canonical(server));
     users.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "the listener is gone"))
 }
@@ -60,6 +59,8 @@ fn find_users(sockets: &[TcpSocketEntry<'_>], client: SocketAddr, server: Socket
 mod tests {
     use std::net::{TcpListener, TcpStream};
 
+    use hivemind_net::internal::with_ipv4_fallback;
+
     use super::*;
 
     /// User 998 runs the node on 127.0.0.1:6553. User 65534 listens on [::1]:6553, and on port 80 of all IPv6 addresses.
@@ -99,9 +100,10 @@ mod tests {
     #[test]
     fn the_kernel_reports_this_user_for_sockets_of_this_test() {
         for address in ["127.0.0.1:0", "[::1]:0", "[::]:0"] {
+            let address = with_ipv4_fallback(address.parse().unwrap());
             let listener = TcpListener::bind(address).unwrap();
             let port = listener.local_addr().unwrap().port();
-            let ip = if address == "[::1]:0" { IpAddr::from(Ipv6Addr::LOCALHOST) } else { Ipv4Addr::LOCALHOST.into() };
+            let ip = if address.ip().is_loopback() { address.ip() } else { Ipv4Addr::LOCALHOST.into() };
             let client = TcpStream::connect((ip, port)).unwrap();
             let _accepted = listener.accept().unwrap();
             let users = users_of_server(client.local_addr().unwrap(), client.peer_addr().unwrap()).unwrap();

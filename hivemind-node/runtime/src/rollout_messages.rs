@@ -49,9 +49,12 @@ pub(crate) struct ServiceState {
     pub(crate) readers: Vec<ReaderState>,
     /// After a survey: the names of the other readers that were asked.
     pub(crate) silent_readers: Vec<String>,
-    /// After a survey: the number of open TCP connections to the instances.
+    /// After a survey: the number of open TCP connections to the instances, or [`UNKNOWN_CONNECTIONS`].
     pub(crate) connections: usize,
 }
+
+/// The daemon cannot count the connections. This is a number, so that an executor of an older version decodes it, and waits too.
+pub(crate) const UNKNOWN_CONNECTIONS: usize = usize::MAX;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct InstanceState {

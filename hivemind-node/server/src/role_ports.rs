@@ -12,6 +12,7 @@ use std::time::Duration;
 use hivemind_api::internal::{ConsulHost, PortOwner};
 use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
+use hivemind_net::internal::is_redundant_fallback;
 use hivemind_net::{accepts_remote_clients, listen, listen_early};
 use hivemind_sections::internal::DnsHandle;
 use hivemind_supervisor::TaskOwner as _;
@@ -109,7 +110,9 @@ impl RolePorts {
 
     /// The addresses that this node does not have.
     fn missing(&self) -> Vec<SocketAddr> {
-        let mut addresses = self.api.addresses().0.to_vec();
+        let (configured, _) = self.api.addresses();
+        let mut addresses = configured.to_vec();
+        addresses.retain(|address| !is_redundant_fallback(*address, configured));
         addresses.extend(self.dns().iter().flat_map(|dns| &dns.standby_addresses));
         addresses.retain(|address| !self.bound.contains(address));
         addresses
@@ -128,7 +131,7 @@ impl RolePorts {
         let api = Arc::clone(&self.api);
         let (addresses, setting) = api.addresses();
         for &address in addresses {
-            if self.bound.contains(&address) {
+            if self.bound.contains(&address) || is_redundant_fallback(address, addresses) {
                 continue;
             }
             match self.listen(address) {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::site::HostDatacenter;
+use hivemind_net::internal::is_redundant_fallback;
 use hivemind_net::{accepts_remote_clients, listen, listen_early};
 use hivemind_runtime::NodeHandle;
 use hivemind_services::timeline::{JOURNAL_FILE, Journal};
@@ -102,6 +103,9 @@ impl HttpListener {
         for &trusted in &settings.plaintext {
             if covers(address, trusted) {
                 bound.push(trusted);
+                continue;
+            }
+            if is_redundant_fallback(trusted, &[address]) || is_redundant_fallback(trusted, &settings.plaintext) {
                 continue;
             }
             let listener = listen_early(trusted).map_err(bind_error(trusted))?;
@@ -242,7 +246,11 @@ impl HttpListener {
             // It has a supervisor.
             tasks.spawn(role_ports::serve(Arc::clone(&app), api, self.data_dir, questions));
         }
+        let found: Vec<SocketAddr> = self.metrics_addresses.iter().filter_map(|address| address.find().ok()).collect();
         for address in self.metrics_addresses {
+            if address.find().is_ok_and(|address| is_redundant_fallback(address, &found)) {
+                continue;
+            }
             // It has a supervisor when it has the address.
             tasks.spawn(serve_metrics(Arc::clone(&app), address));
         }

@@ -17,6 +17,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::region::RegionName;
 use hivemind_net::create_socket;
 use hivemind_net::http::{HttpSender, request};
+use hivemind_net::internal::with_ipv4_fallback;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
@@ -114,7 +115,7 @@ async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
 /// A reusable socket that does not listen is in no program's way. So an agent can start at this very moment.
 pub(super) fn is_taken(address: SocketAddr) -> bool {
     let bind = || {
-        let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
+        let (socket, address) = create_socket(with_ipv4_fallback(address), socket2::Type::STREAM, socket2::Protocol::TCP)?;
         if address.is_ipv6() {
             socket.set_only_v6(true)?;
         }

@@ -66,7 +66,11 @@ enum Exactness {
 
 impl Exactness {
     fn of_open_log() -> Self {
-        fs::read(BOOT_ID_FILE).map_or(Exactness::Unknown, |id| Exactness::DuringBoot(crc32fast::hash(&id).to_le_bytes()))
+        match fs::read(BOOT_ID_FILE) {
+            // If a container masks the file, it is empty during every boot.
+            Ok(id) if !id.is_empty() => Exactness::DuringBoot(crc32fast::hash(&id).to_le_bytes()),
+            _ => Exactness::Unknown,
+        }
     }
 }
 

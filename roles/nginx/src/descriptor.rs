@@ -140,6 +140,11 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
     let addresses = |name, port| {
         let mut addresses = settings.get(name, |value| value.addresses(port))?;
         addresses.retain(|address| has_ipv6 || address.is_ipv4());
+        if !hivemind_net::internal::has_ipv6_loopback() {
+            // nginx could not bind `[::1]`. It can bind `[::]`, but a reload is verified through the first address.
+            addresses.retain(|address| address.is_ipv4() || !address.ip().is_loopback());
+            addresses.sort_by_key(|address| address.is_ipv6());
+        }
         let problem = format!("the list has no usable address; write the addresses of nginx: [\"0.0.0.0:{port}\"]");
         if addresses.is_empty() { Err(SettingError::new(name, problem)) } else { Ok(addresses) }
     };

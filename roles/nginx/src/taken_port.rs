@@ -5,14 +5,13 @@
 //! port. HTTPS is tried again when these change.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::io;
 use std::net::SocketAddr;
 
+use hivemind_net::internal::open_tcp_tables;
 use hivemind_net::tcp_table::parse_entry;
 
-/// With `ProcSubset=pid`, a service does not see `/proc/net`.
-const SOCKET_TABLES: [&str; 2] = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
-/// The state of a listening socket in these tables.
+/// The state of a listening socket in the kernel's tables.
 const LISTEN: &str = "0A";
 const INODE_COLUMN: usize = 9;
 const COMMENT_START: &str = "# HTTPS is off while these sockets listen:";
@@ -25,12 +24,11 @@ pub(crate) struct TakenPort {
 }
 
 impl TakenPort {
-    /// `None` if the ports of these addresses are free.
+    /// `None` if the ports of these addresses are free, or if the tables cannot be read.
     pub(crate) fn find(addresses: &[SocketAddr]) -> Option<Self> {
-        // A kernel without IPv6 lacks the second table.
-        let tables = SOCKET_TABLES.map(|table| fs::read_to_string(table).unwrap_or_default());
+        let tables = open_tcp_tables().and_then(io::read_to_string).ok()?;
         let mut taken = TakenPort::default();
-        for line in tables.iter().flat_map(|table| table.lines()) {
+        for line in tables.lines() {
             let Some(socket) = parse_entry(line) else { continue };
             if socket.state == LISTEN && addresses.iter().any(|address| address.port() == socket.local.port()) {
                 taken.ports.insert(socket.local.port());

@@ -1,5 +1,7 @@
 //! Machines without IPv6, and machines on which the limits of inotify are reached.
 
+use std::io::ErrorKind;
+use std::net::SocketAddr;
 use std::thread;
 
 use hivemind_node::http::model::{Services, Status};
@@ -42,6 +44,47 @@ fn a_host_without_ipv6_joins_and_runs() {
         let doctor = dns.hivemind(&["doctor"]).success();
         assert!(doctor.contains("ok    peers") && doctor.contains("ok    http"), "{doctor}");
         dns.start_daemon().stop();
+    });
+}
+
+#[test]
+fn without_ipv6_no_ipv6_address_is_local() {
+    with_filter(NO_IPV6, || {
+        let is_local = |text: &str| hivemind_net::is_local_address(text.parse().unwrap());
+        assert_eq!(["::1", "fd00::1", "127.0.0.1"].map(is_local), [false, false, true]);
+    });
+}
+
+#[test]
+fn without_ipv6_a_failed_connection_reports_the_error_of_ipv4() {
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let ipv4 = closed.local_addr().unwrap();
+    let ipv6: SocketAddr = format!("[::1]:{}", ipv4.port()).parse().unwrap();
+    with_filter(NO_IPV6, || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        for addresses in [[ipv4, ipv6], [ipv6, ipv4]] {
+            let error = runtime.block_on(hivemind_net::connect(&addresses)).unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::ConnectionRefused, "{addresses:?}");
+        }
+    });
+}
+
+#[test]
+fn without_ipv6_listeners_for_both_families_do_not_collide() {
+    let host = Host::new();
+    host.init_with(&["--roles", "host,consul_api"]).success();
+    let mut settings = format!("syslog.listen = ['app=[::]:{}']\n", free_port());
+    for name in ["http.plaintext", "http.metrics_listen", "roles.consul_api.listen"] {
+        let port = free_port();
+        settings.push_str(&format!("{name} = ['[::1]:{port}', '127.0.0.1:{port}']\n"));
+    }
+    std::fs::create_dir_all(host.path("conf.d")).unwrap();
+    std::fs::write(host.path("conf.d/listeners.toml"), settings).unwrap();
+    with_filter(NO_IPV6, || {
+        let _daemon = host.start_daemon();
+        host.hivemind(&["kv", "set", "color", "blue"]).success();
+        host.poll(&["status"], |status: &Status| status.problems.is_empty());
     });
 }
 

@@ -27,5 +27,6 @@ mod resolvers;
 mod rolling_restart;
 mod sites;
 mod slow_links;
+mod small_kernels;
 mod watch_recipes;
 mod wrong_clocks;

@@ -1,8 +1,8 @@
 //! The name and the addresses that a host has found itself. The data folder keeps them, so that they change only for a reason.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use hivemind_core::ids::NodeName;
 
@@ -72,7 +72,7 @@ impl Found {
 
 /// The first label of the machine's host name.
 pub(super) fn host_name() -> Result<NodeName, String> {
-    let text = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let text = hivemind_net::internal::host_name();
     let label = text.trim().split('.').next().unwrap_or_default().to_ascii_lowercase();
     if label == "localhost" {
         return Err("this machine has no name of its own".to_owned());

@@ -22,7 +22,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A hash of the boot id. `None` if the system does not show one.
 pub(super) fn current_boot() -> Option<u64> {
-    let id = fs::read(KERNEL_FILE).ok().filter(|id| !id.is_empty())?;
+    let id = fs::read(KERNEL_FILE).unwrap_or_default();
+    if id.is_empty() {
+        tracing::warn!("cannot detect reboots, because /proc/sys/kernel/random/boot_id is unreadable");
+        return None;
+    }
     keys::hash(&[id.trim_ascii()]).0.first_chunk().map(|bytes| u64::from_be_bytes(*bytes))
 }
 

@@ -119,6 +119,8 @@ async fn connect(port: SocketAddr) -> PortState {
     let Ok(socket) = (if port.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }) else { return PortState::Unknown };
     match timeout(CONNECT_TIMEOUT, socket.connect(port)).await {
         Ok(Ok(_)) => PortState::Open,
+        // Neither does the lack of a source address, for example if IPv6 is disabled.
+        Ok(Err(error)) if error.kind() == std::io::ErrorKind::AddrNotAvailable => PortState::Unknown,
         Ok(Err(_)) | Err(_) => PortState::Closed,
     }
 }

@@ -12,6 +12,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
 
 use hivemind_core::problem::ProblemKind;
+use hivemind_net::internal::with_ipv4_fallback;
 use hivemind_runtime::NodeHandle;
 use hivemind_supervisor::TaskOwner as _;
 use rustix::fs::{Mode, OFlags};
@@ -189,6 +190,8 @@ impl Socket {
                 Ok(Socket::Unix(socket, fs::symlink_metadata(path)?.ino()))
             }
             SourceAddress::Udp(address) => {
+                // `[::]` includes IPv4. `[::1]` does not, so its port on 127.0.0.1 may belong to another source.
+                let address = if address.ip().is_unspecified() { with_ipv4_fallback(*address) } else { *address };
                 let socket = UdpSocket::bind(address)?;
                 SockRef::from(&socket).set_recv_buffer_size(BUFFER_BYTES)?;
                 socket.set_read_timeout(Some(INTERVAL))?;

@@ -101,7 +101,8 @@ fn new_socket(address: SocketAddr, kind: Type, protocol: Protocol, in_advance: b
         socket.set_only_v6(true)?;
     }
     if in_advance {
-        if address.is_ipv6() { socket.set_freebind_v6(true)? } else { socket.set_freebind_v4(true)? }
+        // Linux applies this option to IPv6 too. Old kernels and qemu-user lack `IPV6_FREEBIND`.
+        socket.set_freebind_v4(true)?;
     }
     Ok(socket)
 }

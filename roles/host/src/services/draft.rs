@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::os::unix::fs::MetadataExt as _;
 
 use hivemind_sections::ServiceRequestError::{self, Conflict, Forbidden, Invalid, NotFound};
 use hivemind_sections::catalog::{Change, ChangeRequest, CheckKey, CheckSpec, Probe, RolloutStage, ServiceEntry, ServiceKey, Target};
@@ -183,7 +182,7 @@ impl Draft<'_> {
     fn authorize_probe(&self, check: &CheckSpec) -> Result<(), ServiceRequestError> {
         let requester = &self.request.requester;
         // Root and the daemon's user can run any program with the daemon's rights anyway.
-        let is_trusted = |user| user == 0 || std::fs::metadata("/proc/self").is_ok_and(|process| process.uid() == user);
+        let is_trusted = |user: u32| user == 0 || user == rustix::process::geteuid().as_raw();
         let is_admin = !requester.is_limited && requester.grants.is_none();
         if !matches!(check.probe, Probe::Program(_)) || (is_admin && (self.policy.allow_programs || requester.user.is_some_and(is_trusted)))
         {

@@ -10,6 +10,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::local_address::is_address_unavailable;
+
 /// The next address is tried after this time, while the attempts for the earlier ones go on (RFC 8305, section 5).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// An idle connection probes its peer after 15 s, and ends after three probes without an answer.
@@ -41,7 +43,7 @@ pub async fn connect_to(server: &str) -> io::Result<TcpStream> {
 /// Connects to the first of these addresses that answers, without a time limit. The connection notices if its peer vanishes.
 pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
     let (mut untried, mut attempts) = (alternating(addresses).into_iter(), JoinSet::new());
-    let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    let mut last_error: Option<io::Error> = None;
     loop {
         if let Some(address) = untried.next() {
             // Not supervised: a failure is the result of the attempt.
@@ -54,8 +56,13 @@ pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
                     SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE)?;
                     return Ok(stream);
                 }
-                Some(Err(error)) => last_error = error,
-                None => return Err(last_error),
+                Some(Err(error)) => {
+                    // Without IPv6, the error for `::1` must not hide why `127.0.0.1` has failed.
+                    if last_error.is_none() || !is_address_unavailable(&error) {
+                        last_error = Some(error);
+                    }
+                }
+                None => return Err(last_error.unwrap_or_else(|| io::Error::new(io::ErrorKind::NotFound, "the name has no address"))),
             },
             () = sleep(ATTEMPT_DELAY), if untried.len() > 0 => {}
         }

@@ -1,11 +1,37 @@
 //! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
 
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+
 #[cfg(feature = "http")]
 use tokio::io::{AsyncRead, AsyncWrite};
 
 #[cfg(feature = "http")]
 use crate::http::{Connection, HttpSender, Request};
+pub use crate::ipv4_fallback::{has_ipv6_loopback, is_redundant_fallback, with_ipv4_fallback};
 pub use crate::ipv6_table::{AddressState, Ipv6Table};
+
+/// The host name of this machine. It is also available without `/proc/sys`.
+pub fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+/// Opens the kernel's tables of TCP sockets as one text, whose lines [`parse_entry`](crate::tcp_table::parse_entry) parses.
+///
+/// # Errors
+/// A table cannot be opened. The caller must not conclude that there are no sockets.
+pub fn open_tcp_tables() -> io::Result<impl BufRead> {
+    let open = |path: &str| File::open(path).map_err(|error| io::Error::new(error.kind(), format!("cannot read {path}: {error}")));
+    // With `ProcSubset=pid`, a service does not see `/proc/net`.
+    let ipv4 = open("/proc/self/net/tcp")?;
+    let ipv6: Box<dyn Read> = match open("/proc/self/net/tcp6") {
+        Ok(table) => Box::new(table),
+        // A kernel without IPv6 has neither this table nor such sockets.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Box::new(io::empty()),
+        Err(error) => return Err(error),
+    };
+    Ok(BufReader::new(ipv4.chain(ipv6)))
+}
 
 /// Prepares any byte stream for HTTP requests.
 #[cfg(feature = "http")]

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use socket2::Socket;
 use tokio::net::TcpListener;
 
-use crate::ipv4_fallback::create_socket;
+use crate::ipv4_fallback::{create_socket, with_ipv4_fallback};
 
 /// Whether other computers can connect to this listen address.
 pub fn accepts_remote_clients(listen: SocketAddr) -> bool {
@@ -16,6 +16,7 @@ pub fn accepts_remote_clients(listen: SocketAddr) -> bool {
 /// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound
 /// again as soon as the server has stopped.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    let address = with_ipv4_fallback(address);
     let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
     start_listening(&socket, address)?;
     TcpListener::from_std(socket.into())
@@ -24,11 +25,8 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 /// Like [`listen`], but the address need not exist yet. For example, the bridge for containers may be created after the start of the node.
 pub fn listen_early(address: SocketAddr) -> io::Result<TcpListener> {
     let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
-    if address.is_ipv6() {
-        socket.set_freebind_v6(true)?
-    } else {
-        socket.set_freebind_v4(true)?
-    }
+    // Linux applies this option to IPv6 too. Old kernels and qemu-user lack `IPV6_FREEBIND`.
+    socket.set_freebind_v4(true)?;
     start_listening(&socket, address)?;
     TcpListener::from_std(socket.into())
 }

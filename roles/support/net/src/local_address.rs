@@ -1,7 +1,9 @@
 //! Tells whether an address belongs to this machine, or to a private network.
 
-use std::io::ErrorKind;
+use std::io;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
+
+use rustix::io::Errno;
 
 /// Whether this machine has the address. True if that cannot be found out, for example without a free file descriptor.
 ///
@@ -22,9 +24,14 @@ pub fn is_local_in_scope(mut address: SocketAddr) -> bool {
     let source = if ip.is_ipv4() { ip } else { Ipv6Addr::UNSPECIFIED.into() };
     let socket = match UdpSocket::bind((source, 0)) {
         Ok(socket) => socket,
-        Err(error) => return error.kind() != ErrorKind::AddrNotAvailable,
+        Err(error) => return !is_address_unavailable(&error),
     };
     ip.is_unspecified() || socket.connect(address).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
+}
+
+/// Whether an error says that this machine lacks the local address for a socket, or its whole address family.
+pub(crate) fn is_address_unavailable(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::AFNOSUPPORT | Errno::ADDRNOTAVAIL))
 }
 
 /// The address from which this machine would reach `peer`. `None` if it has no route. Connecting a UDP socket sends nothing.

@@ -134,7 +134,7 @@ fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D:
 
 /// The default for the name of a node.
 pub(crate) fn machine_name() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
+    hivemind_net::internal::host_name()
 }
 
 /// One server of an agent, as its files describe it.

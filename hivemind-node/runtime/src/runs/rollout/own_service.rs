@@ -1,9 +1,9 @@
 //! Carries out the requests of rollouts with the role that publishes the services of this host.
 
-use std::fs::File;
-use std::io::{BufRead as _, BufReader};
+use std::io::{self, BufRead as _};
 use std::net::{IpAddr, SocketAddr};
 
+use hivemind_net::internal::open_tcp_tables;
 use hivemind_net::tcp_table::parse_entry;
 use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, RolloutStage, ServiceEntry, Target};
 use hivemind_sections::{Health, HealthStatus, ServiceRegistry, ServiceRequestError, ServiceSelector};
@@ -12,12 +12,11 @@ use tokio::task::{JoinSet, spawn_blocking};
 
 use super::readers::Readers;
 use crate::handle::NodeHandle;
-use crate::rollout_messages::{Action, CheckResult, InstanceState, RolloutReply, RolloutRequest, ServiceState};
+use crate::rollout_messages::{Action, CheckResult, InstanceState, RolloutReply, RolloutRequest, ServiceState, UNKNOWN_CONNECTIONS};
 
 /// The number of surveys that go on at once.
 const MAX_SURVEYS: usize = 32;
-const SOCKET_TABLES: [&str; 2] = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
-/// The state of an open connection in these tables.
+/// The state of an open connection in the kernel's tables.
 const ESTABLISHED: &str = "01";
 
 /// Returns when the requests end. Changes keep their order; only surveys, which wait for other members, run beside them.
@@ -99,17 +98,25 @@ fn state_of(node: &NodeHandle, service: &str, services: &HostServices) -> Servic
 
 async fn survey(readers: Readers, request: RolloutRequest, services: HostServices, mut state: ServiceState) -> RolloutReply {
     readers.ask_all(&request.service, &mut state).await;
-    state.connections = spawn_blocking(move || count_connections(&services.entries)).await.unwrap_or_default();
+    state.connections = match spawn_blocking(move || count_connections(&services.entries)).await {
+        Ok(Ok(count)) => count,
+        Ok(Err(_)) | Err(_) => UNKNOWN_CONNECTIONS,
+    };
     request.reply(Ok(state))
 }
 
 /// Finds only the connections in the network namespace of the daemon. Blocks.
-pub(super) fn count_connections(instances: &[ServiceEntry]) -> usize {
+pub(super) fn count_connections(instances: &[ServiceEntry]) -> io::Result<usize> {
     let is_instance = |local: SocketAddr| {
         let has_address = |entry: &ServiceEntry| entry.address.parse::<IpAddr>().ok().is_none_or(|own| own == local.ip());
         instances.iter().any(|entry| entry.port == local.port() && has_address(entry))
     };
-    let tables = SOCKET_TABLES.into_iter().filter_map(|path| File::open(path).ok());
-    let lines = tables.flat_map(|table| BufReader::new(table).lines().map_while(Result::ok));
-    lines.filter(|line| parse_entry(line).is_some_and(|socket| socket.state == ESTABLISHED && is_instance(socket.local))).count()
+    let mut count = 0;
+    for line in open_tcp_tables()?.lines() {
+        let line = line?;
+        if parse_entry(&line).is_some_and(|socket| socket.state == ESTABLISHED && is_instance(socket.local)) {
+            count += 1;
+        }
+    }
+    Ok(count)
 }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::own_service::count_connections;
 use super::{DaemonLink, Halt, Turn};
-use crate::rollout_messages::{Action, CheckResult, InstanceState, ReaderState, ServiceState};
+use crate::rollout_messages::{Action, CheckResult, InstanceState, ReaderState, ServiceState, UNKNOWN_CONNECTIONS};
 use crate::runs::executor_message::FromExecutor;
 
 /// Changes the state of a healthy service, at a second since the start.
@@ -58,12 +58,13 @@ async fn take_turn(script: Script, stop: impl Future<Output = ()>) -> Outcome {
 
 #[tokio::test(start_paused = true)]
 async fn the_command_waits_for_readers_caches_and_connections() {
-    let cases: [(Script, u64); 5] = [
+    let cases: [(Script, u64); 6] = [
         (|_, _| {}, 10),
         (|second, state| state.readers[0].serves_host = second < 7, 17),
         (|second, state| state.readers[0].outdated_proxy = (1..15).contains(&second).then(String::new), 25),
         (|second, state| state.connections = usize::from(second < 25), 25),
         (|_, state| state.connections = 1, 40),
+        (|_, state| state.connections = UNKNOWN_CONNECTIONS, 40),
     ];
     for (script, second) in cases {
         let outcome = take_turn(script, pending()).await;
@@ -118,10 +119,10 @@ async fn only_a_release_that_passes_twice_is_resumed() {
 fn only_open_connections_to_an_instance_count() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let mut instances = [ServiceEntry::new("web", listener.local_addr().unwrap().port())];
-    assert_eq!(count_connections(&instances), 0);
+    assert_eq!(count_connections(&instances).unwrap(), 0);
     let _client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
     let _server = listener.accept().unwrap();
-    assert!(count_connections(&instances) > 0);
+    assert!(count_connections(&instances).unwrap() > 0);
     instances[0].address = "192.0.2.1".to_owned();
-    assert_eq!(count_connections(&instances), 0);
+    assert_eq!(count_connections(&instances).unwrap(), 0);
 }

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::link::DaemonLink;
-use crate::rollout_messages::{Action, CheckResult, InstanceState, ServiceState};
+use crate::rollout_messages::{Action, CheckResult, InstanceState, ServiceState, UNKNOWN_CONNECTIONS};
 
 /// How long a host waits for another healthy instance. A daemon may just be restarting.
 const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -187,7 +187,12 @@ impl<'a> Turn<'a> {
                 return Ok(state);
             }
             if start >= deadline {
-                self.print(&format!("warning: connections still open: {open}; --drain-timeout gives them more time")).await;
+                let warning = if open == UNKNOWN_CONNECTIONS {
+                    "warning: connections may still be open, because the daemon cannot read /proc/self/net/tcp; mount /proc".to_owned()
+                } else {
+                    format!("warning: connections still open: {open}; --drain-timeout gives them more time")
+                };
+                self.print(&warning).await;
                 return Ok(state);
             }
             let next = if start < caches_end { caches_end } else { deadline };
