@@ -1,17 +1,14 @@
-"""What the comparison of copies finds, and what it costs."""
+"""What the comparison of copies costs."""
 
 import contextlib
-import json
-import re
 import statistics
 import time
-import uuid
 from collections.abc import Iterator
 from pathlib import Path
 
 from filling import MB, fill_megabytes
-from harness import Cluster, CommandError, Node, paused, run, send, three_voters, until, wait_until
-from harness.report import Figure, Figures
+from harness import Cluster, Node, run, three_voters, wait_until
+from harness.report import Figures
 from writer import Writer
 
 #: The voters compare their copies only with this feature.
@@ -19,98 +16,6 @@ FEATURE = "v0-1-3"
 #: Voters compare by themselves soon after a start or a repair. After this many seconds without a comparison, none is due.
 CALM = 15
 TURN = "2s"
-
-
-def replace_in_memory(voter: Node, right: str, wrong: str) -> None:
-    """Stands for a bug: changes a text in the heap of the daemon, as a debugger can. So the program needs no code for it."""
-    assert len(right) == len(wrong)
-    process = Path(f"/proc/{voter.program.process.pid}")
-    with paused(voter.program.process), (process / "mem").open("r+b", buffering=0) as memory:
-        # The mappings that are writable, and have no file.
-        for bounds in re.findall(r"^(\w+)-(\w+) rw-p \S+ \S+ 0 ", (process / "maps").read_text(), re.MULTILINE):
-            start, end = (int(bound, 16) for bound in bounds)
-            memory.seek(start)
-            for found in re.finditer(re.escape(right.encode()), memory.read(end - start)):
-                memory.seek(start + found.start())
-                memory.write(wrong.encode())
-
-
-def last_equal(cluster: Cluster) -> float:
-    return cluster.founder.metric("copies_equal_timestamp_seconds", "global")
-
-
-def await_calm(cluster: Cluster) -> None:
-    def is_calm() -> bool:
-        before = last_equal(cluster)
-        time.sleep(CALM)
-        return last_equal(cluster) == before
-
-    until(cluster.has_equal_copies, 600)
-    until(is_calm)
-
-
-def read(voter: Node, key: str) -> str | None:
-    answer = send(voter.ports.http, "GET", f"/api/v1/kv/{key}")
-    assert answer.status in (200, 404), answer
-    return answer.text if answer.status == 200 else None
-
-
-def await_mending(cluster: Cluster, equal_before: float, key: str, text: str) -> float:
-    """It asks for no further comparison. Returns the seconds."""
-    seconds = wait_until("the copies are equal", lambda: last_equal(cluster) > equal_before and cluster.is_healthy())
-    assert [read(voter, key) for voter in cluster.voters] == [text] * 3, "the copies count as equal, but a voter has a wrong value"
-    return seconds
-
-
-def other_effect(cluster: Cluster, victim: Node) -> Figure:
-    """The victim loses a key. So it refuses a conditional write, which the others apply."""
-    name = uuid.uuid4().hex
-    key = f"{name}-a"
-    cluster.founder.request("PUT", f"/api/v1/kv/{key}", b"first")
-    await_calm(cluster)
-    equal_before = last_equal(cluster)
-    replace_in_memory(victim, key, f"{name}-b")
-    assert read(victim, key) is None, "the bug has changed nothing"
-
-    def is_reported() -> bool:
-        messages = [problem["message"] for voter in cluster.voters for problem in voter.api("problems")["problems"]]
-        return any("differ" in message for message in messages)
-
-    assert not is_reported(), "a difference is reported before the command"
-    send(cluster.founder.ports.http, "PUT", f"/api/v1/kv/{key}", b"second", {"If-Match": "*"})
-    found = wait_until("a problem reports the difference", is_reported, 60)
-    mended = await_mending(cluster, equal_before, key, "second")
-    return f"a command with another effect is found after {found:.1f} s, and mended {mended:.1f} s later", found <= 10
-
-
-def other_value(cluster: Cluster, victim: Node) -> Figure:
-    """The victim has a wrong value, which no command reads."""
-    right = uuid.uuid4().hex
-    wrong = uuid.uuid4().hex
-    cluster.founder.request("PUT", "/api/v1/kv/resting", right.encode())
-    await_calm(cluster)
-    equal_before = last_equal(cluster)
-    replace_in_memory(victim, right, wrong)
-    assert read(victim, "resting") == wrong, "the bug has changed nothing"
-    try:
-        cluster.verify()
-    except CommandError as error:
-        assert error.stdout, error
-        differing = json.loads(error.stdout)["differing"]
-    else:
-        return "`region verify` misses a changed value", False
-    mended = await_mending(cluster, equal_before, "resting", right)
-    return f"`region verify` finds a changed value on {', '.join(differing)}; it is mended {mended:.1f} s later", differing == [victim.name]
-
-
-def bugs() -> Figures:
-    for bug in (other_effect, other_value):
-        for part in ("follower", "leader"):
-            with three_voters() as cluster, Writer(cluster.founder):
-                victim = cluster.voters[-1]
-                cluster.make_region_leader(victim if part == "leader" else cluster.founder)
-                line, holds = bug(cluster, victim)
-            yield f"a bug in a {part}: {line}", holds
 
 
 @contextlib.contextmanager

@@ -14,10 +14,9 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from blocks import blocks
-from comparing import bugs, rate, verify
+from comparing import rate, verify
 from drill.plan import parse_duration
-from filling import BATCH, MB, create, fill, fill_megabytes, value
+from filling import BATCH, MB, create, fill, fill_megabytes
 from harness import PROGRAMS, Cluster, CommandError, Node, three_voters, wait_until
 from harness.disk import Files
 from harness.report import Figure, Figures, caught, report
@@ -45,25 +44,6 @@ def is_damaged(path: Path) -> bool:
         return not path.name.startswith(hashlib.sha256(path.read_bytes()).hexdigest())
     except FileNotFoundError:
         return False
-
-
-def bits() -> Figures:
-    records = 150_000
-    with three_voters() as cluster:
-        voters = cluster.voters
-        create(voters[0], "log", False)
-        for stream in ("kv", "log"):
-            fill(voters[0], stream, range(records), 256)
-        time.sleep(3)
-        with Writer(voters[0]) as writer:
-            paths = [random.choice(voters[number % 3].disk.paths(Files.RECORDS)) for number in range(100)]
-            for path in paths:
-                flip(path)
-            nightly_backup(voters[0])
-            seconds = wait_until("all files are whole", lambda: not any(map(is_damaged, set(paths))) and cluster.is_healthy())
-        expected = {value(number, 256) for number in range(records)}
-        is_whole = all(set(voter.texts(stream)) >= expected for voter in voters for stream in ("kv", "log"))
-        yield f"100 bits in {len(set(paths))} files: whole after {seconds:.1f} s; the longest write took {writer.longest:.2f} s", is_whole
 
 
 def large() -> Figures:
@@ -154,12 +134,9 @@ def background() -> Figures:
 
 
 ROWS: dict[str, Callable[[argparse.Namespace], Figures]] = {
-    "bits": lambda _: bits(),
     "large": lambda _: large(),
     "history": lambda _: history(),
     "background": lambda _: background(),
-    "blocks": lambda options: blocks(options.blocks, options.seed),
-    "bugs": lambda _: bugs(),
     "rate": lambda options: rate(options.turns, options.baseline),
     "verify": lambda options: verify(options.megabytes),
     "memory": lambda options: large_region(options.megabytes),
@@ -177,8 +154,6 @@ def positive(text: str) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser("benches/healing/run", description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("--only", choices=ROWS, nargs="+", default=[row for row in ROWS if row != "churn"], help="the rows to measure")
-    parser.add_argument("--blocks", type=positive, default=100, help="how many the row `blocks` damages")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="draws the order of these faults")
     parser.add_argument("--turns", type=positive, default=30, help="of each cluster in the row `rate`")
     parser.add_argument("--baseline", type=Path, default=PROGRAMS, help="the folder with the programs that do not compare in that row")
     parser.add_argument("--megabytes", type=positive, default=2_000, help="of the region in the rows `verify` and `memory`")

@@ -250,14 +250,6 @@ pub fn can_commit(socket: &Path) -> Result<bool> {
     succeeds(socket, &format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()))
 }
 
-/// Tries to read the status through a local socket, with everything that was committed before. Returns true if that succeeded.
-///
-/// # Errors
-/// The daemon does not answer, or the answer is not HTTP.
-pub fn can_read(socket: &Path) -> Result<bool> {
-    succeeds(socket, "GET /api/v1/status?consistency=linearizable HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
-}
-
 /// Sends an HTTP request, and returns the whole response.
 fn exchange(socket: &Path, request: &str) -> Result<String> {
     let mut stream = UnixStream::connect(socket)?;

@@ -40,17 +40,6 @@ pub struct Load {
     pub failures: usize,
 }
 
-/// The result of a run without losses.
-#[derive(Clone, Debug)]
-pub struct Outcome {
-    /// The requests that the receivers accepted. More than the changes, because some are repeated.
-    pub received: usize,
-    /// The number of deliveries that were necessary.
-    pub expected: usize,
-    /// The time from the first change to the last delivery.
-    pub time: Duration,
-}
-
 /// Checks what one hook received: every expected revision at least once, and each for the first time after all earlier ones.
 ///
 /// # Errors
@@ -184,9 +173,11 @@ async fn fail_leaders(cluster: &mut TestCluster, servers: &mut BTreeMap<String, 
 
 /// Runs a cluster in this process, and checks that every hook gets every change in order.
 ///
+/// Returns the number of deliveries, without retries.
+///
 /// # Errors
 /// The first violation, or what failed before.
-pub async fn run(load: Load, limit: Duration) -> Result<Outcome> {
+pub async fn run(load: Load, limit: Duration) -> Result<usize> {
     let mut cluster = TestClusterOptions::new(NODES).voters(NODES).start().await?;
     let mut servers = BTreeMap::new();
     for number in 1..=NODES {
@@ -233,14 +224,13 @@ pub async fn run(load: Load, limit: Duration) -> Result<Outcome> {
     while !is_complete() && start.elapsed() < limit {
         sleep(Duration::from_millis(50)).await;
     }
-    let time = start.elapsed();
     let found = std::mem::take(&mut *lock(&accepted));
     for (hook, revisions) in &expected {
         check(revisions, found.get(hook).map(Vec::as_slice).unwrap_or_default()).map_err(|error| anyhow::anyhow!("{hook}: {error}"))?;
     }
     drop(servers);
     cluster.stop().await;
-    Ok(Outcome { received: found.values().map(Vec::len).sum(), expected: expected.values().map(|revisions| revisions.len()).sum(), time })
+    Ok(expected.values().map(|revisions| revisions.len()).sum())
 }
 
 #[cfg(test)]
@@ -261,8 +251,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn no_web_hook_is_lost_when_leaders_fail() -> Result<()> {
         let load = Load { applications: 3, hooks: 5, changes: 40, failures: 2 };
-        let outcome = run(load, Duration::from_mins(3)).await?;
-        assert_eq!(outcome.expected, 600);
+        let deliveries = run(load, Duration::from_mins(3)).await?;
+        assert_eq!(deliveries, 600);
         Ok(())
     }
 }

@@ -50,13 +50,6 @@ class Damage:
             os.pwrite(file.fileno(), self.content, self.offset)
         os.utime(self.path, ns=(before.st_atime_ns, before.st_mtime_ns))
 
-    def is_on_disk(self) -> bool:
-        try:
-            with self.path.open("rb") as file:
-                return os.pread(file.fileno(), len(self.content), self.offset) == self.content
-        except FileNotFoundError:
-            return False
-
 
 class Disk:
     """The data folder of a voter with one small region. Stop or pause its daemon to remember or damage its files."""

@@ -1,4 +1,4 @@
-//! Counts what appends cost, with 64 callers on one host. `benches/counts/run` counts the same in real daemons.
+//! Counts what appends cost, with 64 callers on one host.
 
 use std::time::Duration;
 
