@@ -1,29 +1,12 @@
-//! Forbids clocks, threads, I/O, floats and hash maps in the core and in the pure part of a role.
+//! Forbids threads, I/O and floats in the core, and I/O in the pure part of a role.
+//!
+//! `hivemind-core/clippy.toml` forbids single types, such as clocks and hash maps.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 /// Identifiers that the core must not use.
-const BANNED: [&str; 18] = [
-    "f32",
-    "f64",
-    "HashMap",
-    "HashSet",
-    "RandomState",
-    "tokio",
-    "quinn",
-    "Instant",
-    "SystemTime",
-    "UdpSocket",
-    "TcpStream",
-    "TcpListener",
-    "thread_local",
-    "Mutex",
-    "RwLock",
-    "mpsc",
-    "println",
-    "eprintln",
-];
+const BANNED: [&str; 8] = ["f32", "f64", "tokio", "quinn", "thread_local", "mpsc", "println", "eprintln"];
 /// Modules of the standard library that the core must not use.
 const BANNED_PATHS: [&str; 5] = ["std::fs", "std::thread", "std::env", "std::process", "std::io"];
 
@@ -78,12 +61,12 @@ fn without_io(code: &str) -> String {
 #[test]
 fn the_core_is_deterministic() {
     let path = "hivemind-core/src/a.rs";
-    let bad = ["let x: f64 = y;", "use std::collections::HashMap;", "use std::fs::read;", "let now = Instant::now();", "tokio::spawn(x);"];
+    let bad = ["let x: f64 = y;", "use std::fs::read;", "tokio::spawn(x);"];
     assert_rule_detects(
         find_nondeterminism,
         &bad.map(|line| (path, line)),
         &[
-            (path, "use std::net::SocketAddr; // not a HashMap\nlet instant = 1;\n"),
+            (path, "use std::net::SocketAddr; // not tokio\nlet buf64 = 1;\n"),
             ("hivemind-core/src/a/tests.rs", "let x: f64 = y;\n"),
             ("hivemind-node/src/a.rs", "use std::fs::read;\n"),
         ],

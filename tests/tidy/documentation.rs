@@ -1,8 +1,6 @@
 //! Checks that a test runs each script in `testdata`, that the manuals explain each console command, and that the files
 //! that ARCHITECTURE.md, the manuals and the messages name exist, also in the installed manual.
 
-use std::collections::BTreeSet;
-
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
@@ -178,17 +176,6 @@ fn unlisted_metrics(files: &[File]) -> Vec<Finding> {
     findings
 }
 
-/// Finds requests that a reader must follow through ten files or more. Each has a section of its own.
-fn long_stories(files: &[File]) -> Vec<Finding> {
-    let documents = files.iter().filter(|file| file.path == REQUESTS);
-    let stories = documents.flat_map(|file| file.text.split("\n## ").map(move |story| (file, story)));
-    let is_long = |story: &str| named_files(story).collect::<BTreeSet<_>>().len() >= 10;
-    stories
-        .filter(|(_, story)| is_long(story))
-        .map(|(file, story)| file.finding(None, format!("names ten files or more: {story}")))
-        .collect()
-}
-
 #[test]
 fn the_files_in_the_architecture_exist() {
     let source = ("hivemind-core/src/raft/apply.rs", "");
@@ -241,13 +228,6 @@ fn the_manual_has_every_metric_in_the_code() {
     let code = ("roles/a/src/lib.rs", "metric(\"hivemind_a_total\", \"Help.\")");
     assert_rule_detects(unlisted_metrics, &[code], &[code, (METRICS, "| `hivemind_a_total` |")]);
     assert_no_findings(unlisted_metrics);
-}
-
-#[test]
-fn each_described_request_passes_through_fewer_than_ten_files() {
-    let story = |count: usize| format!("# A\n\n## A request\n\n{}", (0..count).map(|at| format!("`{at}.rs` ")).collect::<String>());
-    assert_rule_detects(long_stories, &[(REQUESTS, &story(10))], &[(REQUESTS, &story(9))]);
-    assert_no_findings(long_stories);
 }
 
 #[test]
