@@ -210,6 +210,10 @@ impl HealthChecks {
         });
     }
 
+    pub(crate) fn is_host_drained(&self) -> bool {
+        self.is_host_drained
+    }
+
     /// Follows the drain of the whole host. Returns whether it has ended, which starts all probes again.
     pub(crate) fn set_host_drained(&mut self, is_drained: bool) -> bool {
         let is_resumed = self.is_host_drained && !is_drained;

@@ -140,6 +140,78 @@ async fn each_instance_waits_for_its_own_new_result_and_for_no_other() {
     }
 }
 
+#[derive(Clone, Copy, Debug)]
+enum Drain {
+    Instance,
+    Host,
+}
+
+impl Drain {
+    /// Drains or resumes `web`, and waits until the role has taken the drain.
+    async fn set(self, host: &mut Host, is_drained: bool) {
+        match self {
+            Drain::Instance => change_web(host, |target| Change::Drain(target, is_drained.then(String::new))).await,
+            Drain::Host => {
+                let facts = ClusterFacts { is_drained, ..ClusterFacts::default() };
+                host.role.apply(Arc::new(Some(facts))).await.expect("inotify works");
+            }
+        }
+        if is_drained {
+            while !healthy(&host.next_section().await).is_empty() {}
+        }
+    }
+}
+
+async fn change_web(host: &Host, change: impl Fn(Target) -> Change) {
+    let change = change(Target::Named("web".parse().expect("a name")));
+    host.registry.change(ChangeRequest::new(vec![change])).await.expect("the service exists");
+}
+
+/// A host with only `web`, which has reported before and during a drain.
+async fn reported_during(drain: Drain) -> (TempDir, Host) {
+    let root = folder(&[("web.toml", "service = [{ name = 'web', port = 80, check_ttl = 3600 }]")]);
+    let mut host = Host::start(root.path()).await;
+    host.report(HealthStatus::Passing).await;
+    until_healthy(&mut host, &["web"]).await;
+    drain.set(&mut host, true).await;
+    host.report(HealthStatus::Passing).await;
+    (root, host)
+}
+
+#[tokio::test]
+async fn a_report_during_any_drain_counts_at_a_plain_resume() {
+    for drain in [Drain::Instance, Drain::Host] {
+        for restarts_daemon in [false, true] {
+            let (root, mut host) = reported_during(drain).await;
+            if restarts_daemon {
+                host.stop().await;
+                host = Host::start(root.path()).await;
+            }
+            drain.set(&mut host, false).await;
+            until_healthy(&mut host, &["web"]).await;
+            host.stop().await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_report_during_a_drain_counts_neither_for_a_recheck_nor_for_the_next_drain() {
+    for rechecks in [true, false] {
+        let (_root, mut host) = reported_during(Drain::Instance).await;
+        if rechecks {
+            // `resume --wait` and rollouts begin with this.
+            change_web(&host, Change::Recheck).await;
+        } else {
+            for is_drained in [false, true, false] {
+                Drain::Instance.set(&mut host, is_drained).await;
+            }
+        }
+        let current = host.registry.change(ChangeRequest::new(Vec::new())).await.expect("the role runs");
+        assert!(current.services.entries[0].awaits_check, "rechecks: {rechecks}");
+        host.stop().await;
+    }
+}
+
 #[tokio::test]
 async fn a_probe_from_before_does_not_count_and_a_failed_one_is_repeated_before_its_interval() {
     let (machine, mut host) = Machine::healthy().await;

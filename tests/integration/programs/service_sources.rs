@@ -240,7 +240,7 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
         site.put(&format!("service/maintenance/{id}?enable=true"), "");
     }
     for_each_name("service resume NAME");
-    // A report from before the crash, or before the resume, does not count.
+    // A report from before the crash, or before the drain, does not count.
     expect(&READERS[..3], &when_all_fail);
     for (name, _) in services.iter().filter(|(_, sources)| *sources != [Source::Registry]) {
         site.run(&format!("service report {name} --status passing"));

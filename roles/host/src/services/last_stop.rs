@@ -2,6 +2,7 @@
 //!
 //! The role empties a file when it starts, and writes its state to it when it stops.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
@@ -21,7 +22,7 @@ const RESULT_LIFETIME: Duration = Duration::from_mins(1);
 pub(super) enum LastStop {
     /// There was none, or its version did not write the file.
     Unknown,
-    /// It has crashed, or the machine has rebooted.
+    /// It has crashed, or the machine may have rebooted.
     Crash,
     Orderly(Handover),
 }
@@ -31,6 +32,7 @@ pub(super) struct Handover {
     pub(super) checks: SavedChecks,
     /// Those in the store can be older, because a repeated report is not always saved.
     pub(super) reports: Reports,
+    pub(super) reported_before_drain: BTreeSet<CheckKey>,
     pub(super) labels: Vec<String>,
 }
 
@@ -41,11 +43,14 @@ struct Content {
     stopped_at: Duration,
     checks: SavedChecks,
     reports: Vec<(CheckKey, StoredReport)>,
+    /// Version 0.1.3 neither writes nor reads this.
+    #[serde(default)]
+    reported_before_drain: BTreeSet<CheckKey>,
     labels: Vec<String>,
 }
 
 fn boot_id() -> Option<String> {
-    fs::read_to_string(BOOT_ID).ok()
+    fs::read_to_string(BOOT_ID).ok().filter(|id| !id.is_empty())
 }
 
 /// Without a data folder, nothing is stored.
@@ -70,19 +75,25 @@ impl LastStopFile {
             bytes => bytes.unwrap_or_default(),
         };
         let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else { return LastStop::Crash };
-        if content.boot_id != boot_id() {
+        // Without a boot id, a reboot cannot be ruled out.
+        if content.boot_id.is_none() || content.boot_id != boot_id() {
             return LastStop::Crash;
         }
         if unix_time().abs_diff(content.stopped_at) > RESULT_LIFETIME {
             content.checks.results.clear();
         }
         let reports = content.reports.into_iter().map(|(key, report)| (key, report.into_report())).collect();
-        LastStop::Orderly(Handover { checks: content.checks, reports, labels: content.labels })
+        LastStop::Orderly(Handover {
+            checks: content.checks,
+            reports,
+            reported_before_drain: content.reported_before_drain,
+            labels: content.labels,
+        })
     }
 
-    pub(super) async fn save(&self, Handover { checks, reports, labels }: Handover) {
+    pub(super) async fn save(&self, Handover { checks, reports, reported_before_drain, labels }: Handover) {
         let reports = reports.into_iter().map(|(key, report)| (key, StoredReport::new(&report))).collect();
-        let content = Content { boot_id: boot_id(), stopped_at: unix_time(), checks, reports, labels };
+        let content = Content { boot_id: boot_id(), stopped_at: unix_time(), checks, reports, reported_before_drain, labels };
         self.replace(serde_json::to_vec(&content).expect("the state consists of strings, numbers and lists")).await;
     }
 

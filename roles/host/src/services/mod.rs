@@ -69,6 +69,8 @@ pub(crate) struct OwnServices {
     /// All services are at most this large. `None` after a change other than an addition.
     size_bound: Option<ServicesSize>,
     reports: Reports,
+    /// The checks that have not reported since a drain began. Such a report may be from a former process, so a resume discards it.
+    reported_before_drain: BTreeSet<CheckKey>,
     /// The time of each report in the store.
     saved_reports: BTreeMap<CheckKey, Instant>,
     /// Whether a report in the store would expire too early after a restart.
@@ -107,6 +109,7 @@ impl OwnServices {
             size_bound: None,
             registrations,
             reports,
+            reported_before_drain: BTreeSet::new(),
             saved_reports: BTreeMap::new(),
             must_save_reports: false,
             next_maintenance: Instant::now(),
@@ -129,10 +132,11 @@ impl OwnServices {
                 self.checks.discard_reports(&mut self.reports, |_| true);
                 self.save_reports().await;
             }
-            LastStop::Orderly(Handover { checks, mut reports, labels }) => {
+            LastStop::Orderly(Handover { checks, mut reports, reported_before_drain, labels }) => {
                 // An older version may have run in between, and have stored other reports.
                 reports.retain(|key, report| self.reports.get(key).is_some_and(|stored| stored.at < report.at));
                 self.reports.extend(reports);
+                self.reported_before_drain = reported_before_drain;
                 self.labels = labels;
                 self.checks.restore(checks);
             }
@@ -143,16 +147,25 @@ impl OwnServices {
 
     /// Lets the next process publish the same.
     pub(crate) async fn hand_over(self) {
-        let handover = Handover { checks: self.checks.save(), reports: self.reports, labels: self.labels };
+        let handover = Handover {
+            checks: self.checks.save(),
+            reports: self.reports,
+            reported_before_drain: self.reported_before_drain,
+            labels: self.labels,
+        };
         self.last_stop.save(handover).await;
     }
 
     /// See [`HealthChecks::set_host_drained`].
     pub(crate) async fn set_host_drained(&mut self, is_drained: bool) {
         self.has_changed = true;
+        if is_drained && !self.checks.is_host_drained() {
+            self.reported_before_drain.extend(self.reports.keys().cloned());
+        }
         let is_resumed = self.checks.set_host_drained(is_drained);
         if is_resumed && !std::mem::take(&mut self.host_resume_keeps_reports) {
-            self.discard_reports(|_| true).await;
+            let outdated = std::mem::take(&mut self.reported_before_drain);
+            self.discard_reports(|check| outdated.contains(check)).await;
         }
     }
 
@@ -212,7 +225,7 @@ impl OwnServices {
         let has_forgotten = self.update_checks();
         // A new instance is left out until its first result. If it replaces another, its service could have none meanwhile.
         let replacements = replacements(&before.entries, &host.services.entries);
-        self.checks.recheck(|check| check.service.as_ref().is_some_and(|service| replacements.contains(service)));
+        self.checks.recheck(|check| belongs_to(check, &replacements));
         if has_forgotten {
             self.save_reports().await;
         }
@@ -229,6 +242,7 @@ impl OwnServices {
             let waiting: BTreeSet<_> = all.checks.iter().filter(|(_, check)| check.probe == Probe::Report).map(|(key, _)| key).collect();
             self.registrations.drains.retain(|key, _| services.contains(key));
             self.reports.retain(|key, _| waiting.contains(key));
+            self.reported_before_drain.retain(|key| waiting.contains(key));
         }
         self.checks.set(&all, &self.reports);
         self.has_changed = true;
@@ -369,19 +383,28 @@ impl OwnServices {
 
     /// Discards the results of the instances that may have new processes. That comes first, so no file has a resume with an old report.
     async fn recheck(&mut self, request: &ChangeRequest, effects: &Effects) {
-        let mut instances: BTreeSet<_> = effects.rechecked.iter().cloned().collect();
+        let rechecked: BTreeSet<_> = effects.rechecked.iter().cloned().collect();
+        let mut resumed = BTreeSet::new();
         if !effects.keeps_results && effects.registrations != self.registrations {
-            instances.extend(&self.drained(&self.registrations) - &self.drained(&effects.registrations));
+            resumed = &self.drained(&self.registrations) - &self.drained(&effects.registrations);
         }
-        if instances.is_empty() {
+        if rechecked.is_empty() && resumed.is_empty() {
             return;
         }
-        let is_selected = |check: &CheckKey| check.service.as_ref().is_some_and(|service| instances.contains(service));
-        self.checks.recheck(is_selected);
+        self.checks.recheck(|check| belongs_to(check, &rechecked) || belongs_to(check, &resumed));
         self.has_changed = true;
         if !request.keeps_reports {
-            self.discard_reports(is_selected).await;
+            // A deploy script drains, restarts, reports and resumes. Its report must count, because no other may follow for a whole TTL.
+            let outdated: BTreeSet<_> = self.reported_before_drain.iter().filter(|check| belongs_to(check, &resumed)).cloned().collect();
+            self.discard_reports(|check| belongs_to(check, &rechecked) || outdated.contains(check)).await;
         }
+    }
+
+    /// Marks the current reports of the instances whose drain begins with the `next` registrations.
+    fn mark_reports_before_drain(&mut self, next: &Registrations) {
+        let newly_drained = &self.drained(next) - &self.drained(&self.registrations);
+        let checks = self.reports.keys().filter(|check| belongs_to(check, &newly_drained));
+        self.reported_before_drain.extend(checks.cloned());
     }
 
     /// These instances with their latest results.
@@ -434,7 +457,11 @@ impl OwnServices {
             self.must_save_reports |=
                 reports.iter().any(|(key, check, _)| self.saved_reports.get(key).is_none_or(|at| now - *at >= check.interval / 2));
         }
+        if has_new_instances {
+            self.mark_reports_before_drain(&registrations);
+        }
         for (key, check, _) in &reports {
+            self.reported_before_drain.remove(key);
             self.checks.set_report(key, check, self.reports.get(key));
         }
         if has_new_instances {
@@ -491,6 +518,10 @@ impl OwnServices {
         }
         self.next_maintenance = Instant::now() + MAINTENANCE_INTERVAL;
     }
+}
+
+fn belongs_to(check: &CheckKey, instances: &BTreeSet<ServiceKey>) -> bool {
+    check.service.as_ref().is_some_and(|service| instances.contains(service))
 }
 
 /// The new instances that have the name or the port of a removed one.

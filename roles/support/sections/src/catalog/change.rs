@@ -99,7 +99,7 @@ pub struct ChangeRequest {
     pub is_ephemeral: bool,
     /// Sets [`HostServices::is_shutting_down`] until the node stops.
     pub is_shutting_down: bool,
-    /// Whether a resume keeps the reports of checks with a TTL, as Consul's clients expect. Probes start again in any case.
+    /// Whether a resume also keeps the reports from before the drain, as Consul's clients expect. Probes start again in any case.
     /// Without changes, the request says that about the resume of the whole host that follows it.
     pub keeps_reports: bool,
     /// Whether the host may answer this registration when it is durable, and publish it with the next ones.
