@@ -75,6 +75,7 @@ mod setup_script;
 mod site_setting;
 mod site_votes;
 mod slow_answers;
+mod stale_exports;
 mod stalled_clients;
 mod syslog;
 mod table_copies;

@@ -110,6 +110,11 @@ impl ApiClient {
         format!("{}/{stream}", self.region.as_ref().map_or(RegionName::GLOBAL, RegionName::as_str))
     }
 
+    /// `None` stands for `global`.
+    pub(crate) fn region(&self) -> Option<&RegionName> {
+        self.region.as_ref()
+    }
+
     pub(crate) fn is_for_created_region(&self) -> bool {
         self.region.as_ref().is_some_and(|region| !region.is_global())
     }

@@ -141,6 +141,9 @@ Example:
         /// Beginning of the keys. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
+        /// Exit with 0 even if the region in --region has no quorum, and the export may lack recent writes
+        #[arg(long)]
+        allow_stale: bool,
     },
     /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay, and equal ones keep their revisions
     #[command(after_help = "Example:\n  hivemind kv import settings.json")]
@@ -202,7 +205,7 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
         KvSubcommand::Purge { key } => keys.purge(key, printer).await,
         KvSubcommand::History { key } => keys.history(key, printer).await,
         KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
-        KvSubcommand::Export { prefix } => keys.export(prefix, printer).await,
+        KvSubcommand::Export { prefix, allow_stale } => keys.export(prefix, *allow_stale, printer).await,
         KvSubcommand::Import { file } => keys.import(file, printer).await,
         KvSubcommand::Transaction { file } => keys.transaction(file, printer).await,
         KvSubcommand::Protect { path, all, except, no_exceptions, off, ensure } => {

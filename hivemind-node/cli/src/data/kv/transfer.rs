@@ -7,7 +7,7 @@ use std::path::Path;
 
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{stored_key, unescape};
-use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
+use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, RegionReport, StepBody, Stream, Written};
 use hivemind_client::later::{MAX_STEPS, PROTECTED};
 use hivemind_client::routes::{self, Route};
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
@@ -20,6 +20,7 @@ use serde_json::{Value, json};
 use super::protection::{is_in_path, listed};
 use super::unchanged_keys::ImportedKey;
 use super::{Table, content_of};
+use crate::cluster::lock_out::hosts_aboard;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::{Printer, counted, json_text};
@@ -143,18 +144,41 @@ impl Table {
         }
     }
 
-    pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+    pub(super) async fn export(&self, prefix: &str, allow_stale: bool, printer: &Printer) -> Result<(), CliError> {
         match self.keys_with_flags().await {
-            // The last host of a ship cannot recover its region without the link, so this may be the only way to the keys.
-            Err(CliError::NoAnswer(_)) if self.client.is_for_created_region() => {
-                let local = Table { client: self.client.clone().with_local_reads(), name: self.name.clone() };
-                let resource = local.keys_with_flags().await?;
-                printer
-                    .note("warning: no majority of the voters answers; this is what one of them knows, and newer changes may be missing");
-                local.print_export(resource, prefix, printer).await
-            }
+            Err(CliError::NoAnswer(_)) if self.client.is_for_created_region() => self.export_replica(prefix, allow_stale, printer).await,
             resource => self.print_export(resource?, prefix, printer).await,
         }
+    }
+
+    /// Prints what one voter has. That is a failure by default, so that a script does not replace a complete export with it.
+    async fn export_replica(&self, prefix: &str, allow_stale: bool, printer: &Printer) -> Result<(), CliError> {
+        const STALE: &str = "the region has no quorum, so this export comes from one voter and may lack recent writes";
+        let local = Table { client: self.client.clone().with_local_reads(), name: self.name.clone() };
+        let resource = local.keys_with_flags().await?;
+        local.print_export(resource, prefix, printer).await?;
+
+        // The last host of a ship cannot recover its region without the link, so no better export can follow.
+        // If the client may not read the members, it needs the option there too.
+        if allow_stale || matches!(self.is_on_ship().await, Ok(true)) {
+            printer.note(&format!("warning: {STALE}"));
+            return Ok(());
+        }
+        Err(CliError::NoAnswer(format!("{STALE}; start the other voters, or accept it with --allow-stale")))
+    }
+
+    /// Whether the voters of the region are on a ship. Only hosts aboard can read such a region.
+    async fn is_on_ship(&self) -> Result<bool, CliError> {
+        let Some(name) = self.client.region() else { return Ok(false) };
+        let cluster = self.client.clone().with_region(None);
+        let aboard = hosts_aboard(&cluster).await?;
+        if aboard.is_empty() {
+            return Ok(false);
+        }
+        let report: RegionReport = cluster.get(&routes::region(name)).await?;
+        // Voters that are down may be missing from the members. One is enough, because a region never spans a ship's link.
+        let voters = report.region.hosts.iter().filter(|host| host.voter);
+        Ok(voters.filter_map(|host| host.member.name.as_ref()).any(|voter| aboard.contains(voter)))
     }
 
     async fn print_export(&self, resource: Route, prefix: &str, printer: &Printer) -> Result<(), CliError> {
