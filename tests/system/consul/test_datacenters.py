@@ -36,6 +36,8 @@ def test_each_datacenter_has_its_own_nodes_and_keys() -> None:
         assert instances(oslo, "near=_agent") == ["oslo1.dc1:1", "archive.dc1:1"]
         assert [member["Name"] for member in bergen.get("agent/members")] == ["bergen1"]
         until(lambda: oslo.send("GET", "kv/leader?raw&dc=dc2").text == "bergen1")
+        assert oslo.send("GET", "kv/leader?raw&datacenter=dc2").text == "bergen1"
+        assert instances(oslo, "datacenter=dc2") == instances(oslo, "dc=dc2")
         assert oslo.send("GET", "kv/leader?raw").text == "oslo1"
         assert oslo.send("GET", "catalog/nodes?dc=dc3").status == 500
 

@@ -14,9 +14,10 @@ use super::catalog::near;
 use super::fields::{decode, is_named, is_zero};
 use super::reply::Refusal;
 use super::request::{Request, parameters};
+use super::scope;
 
-/// The parameters that count on all routes.
-const COMMON: &[&str] = &["dc", "token", "ns", "partition", "peer", "stale", "consistent", "cached"];
+/// The parameters that count on all routes, besides those that select a scope.
+const COMMON: &[&str] = &["token", "stale", "consistent", "cached"];
 /// Parameters that clients add to any request, so even a strict route accepts them.
 const OPTIONS: &[&str] = &[
     "index",
@@ -35,8 +36,6 @@ const OPTIONS: &[&str] = &[
     "keys",
     "raw",
 ];
-/// Fields that any object can have, if their value is `default`.
-const TENANCY: &[&str] = &["Namespace", "Partition"];
 
 /// The body of a route.
 #[derive(Clone, Copy, Debug)]
@@ -223,7 +222,7 @@ impl Ignored {
     }
 
     fn check_parameter(&mut self, expected: &Expected, name: &str) -> Result<(), Refusal> {
-        if expected.parameters.contains(&name) || COMMON.contains(&name) {
+        if expected.parameters.contains(&name) || COMMON.contains(&name) || scope::is_parameter(name) {
             return Ok(());
         }
         if OPTIONS.contains(&name) {
@@ -265,9 +264,11 @@ impl Ignored {
             self.add(name);
             return Ok(());
         }
-        if is_in(TENANCY) {
-            // A write for another tenant would replace or delete the data of the only one.
-            return if value == "default" { Ok(()) } else { Err(Refusal::bad(failure("another value than \"default\" in the field"))) };
+        if is_in(scope::TENANCY_FIELDS) {
+            if value.as_str().is_some_and(scope::is_default_tenant) {
+                return Ok(());
+            }
+            return Err(Refusal::bad(failure("another value than \"default\" in the field")));
         }
         match shape.base {
             Some(base) => self.check_field(base, name, value),

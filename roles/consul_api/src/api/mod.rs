@@ -15,6 +15,7 @@ mod registration;
 mod reply;
 mod request;
 mod routes;
+mod scope;
 mod sessions;
 mod transactions;
 

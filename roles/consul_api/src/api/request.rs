@@ -22,9 +22,9 @@ use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use super::ApiSettings;
 use super::fields::parse_duration;
 use super::reply::Refusal;
+use super::{ApiSettings, scope};
 use crate::directory::Directory;
 
 /// The default and the maximum of `wait`.
@@ -42,7 +42,7 @@ pub(super) struct Request<'a> {
     pub(super) body: Bytes,
     /// The name in the settings of this host.
     pub(super) datacenter: &'a str,
-    /// The datacenter in `dc`, unless this host is in it.
+    /// The datacenter in the query, unless this host is in it.
     pub(super) other_datacenter: Option<Datacenter>,
     region: &'a str,
     pub(super) directory: &'a watch::Receiver<Arc<Directory>>,
@@ -94,11 +94,8 @@ impl<'a> Request<'a> {
             request.token.take_if(|token| node.right_of(token).is_none());
         }
         request.right()?;
-        request.other_datacenter = request.find_datacenter(request.text("dc"))?;
-        if let Some(name) = ["ns", "partition", "peer"].into_iter().find(|name| request.text(name).is_some_and(|value| value != "default"))
-        {
-            return Err(Refusal::bad(format!("Invalid query parameter {name:?}: this API has no namespaces, partitions or peers")));
-        }
+        request.other_datacenter = request.find_datacenter(scope::datacenter(&request))?;
+        scope::check_tenancy(&request)?;
         if request.has("stale") && request.has("consistent") {
             return Err(Refusal::bad("Cannot specify ?stale with ?consistent"));
         }
