@@ -1,5 +1,6 @@
 //! Checks, applies and answers requests. A handler owns nothing: it borrows the subjects that it needs for one request.
 
+mod admin_keys;
 pub(crate) mod admission;
 pub(crate) mod apply;
 pub(crate) mod apply_batch;

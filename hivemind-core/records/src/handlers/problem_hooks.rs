@@ -4,11 +4,12 @@
 
 use hivemind_types::wire::grants::Right;
 
+use super::admin_keys::require_admin;
 use super::protection::changed_keys;
 use crate::model::{REGISTRY, StreamName};
-use crate::request::Operation;
 use crate::request::access::{Access, AccessError};
 use crate::request::transaction::Step;
+use crate::request::{Operation, Refusal};
 use crate::stream::map::StreamMap;
 
 /// The keys of the web-hooks for problems start with this, in the registry.
@@ -16,20 +17,25 @@ pub const PROBLEM_HOOK_KEYS: &str = "problems/web-hooks/";
 /// The names of their consumers, which have their secrets, start with this.
 pub const PROBLEM_HOOK_CONSUMERS: &str = "web-hook-problems-";
 
-pub(super) fn check_operation(streams: &StreamMap, operation: &Operation, access: &Access<'_>) -> Result<(), AccessError> {
-    let check_key = |table: &StreamName, key: &str| if key.starts_with(PROBLEM_HOOK_KEYS) { require_admin(table, access) } else { Ok(()) };
+pub(super) fn check_operation(streams: &StreamMap, operation: &Operation, access: &Access<'_>) -> Result<(), Refusal> {
+    let check_key = |table: &StreamName, key: &str| {
+        if table.as_str() == REGISTRY && key.starts_with(PROBLEM_HOOK_KEYS) {
+            return require_admin(table, operation, access);
+        }
+        Ok(())
+    };
     changed_keys(operation).try_for_each(|change| check_key(change.table, change.key))?;
     match operation {
         Operation::Renew { stream, subject: key, .. } | Operation::Purge { stream, key, .. } => check_key(stream, key.as_str()),
         Operation::ConfigureConsumer { stream, consumer, .. } | Operation::DeleteConsumer { stream, consumer } => {
-            check_consumer(stream, consumer, access)
+            check_consumer(stream, consumer, access).map_err(Refusal::from)
         }
         Operation::Transact { transaction, .. } => {
             let table = &transaction.table;
             let has_hooks = || streams.get(table).is_some_and(|found| found.has_consumer_with_prefix(PROBLEM_HOOK_CONSUMERS));
             transaction.steps.iter().try_for_each(|(key, step)| match step {
                 Step::Get | Step::List | Step::Check(_) => Ok(()),
-                Step::DeleteAll if PROBLEM_HOOK_KEYS.starts_with(key.as_str()) && has_hooks() => require_admin(table, access),
+                Step::DeleteAll if PROBLEM_HOOK_KEYS.starts_with(key.as_str()) && has_hooks() => check_key(table, PROBLEM_HOOK_KEYS),
                 _ => check_key(table, key),
             })
         }
@@ -39,9 +45,8 @@ pub(super) fn check_operation(streams: &StreamMap, operation: &Operation, access
 
 /// Checks a change of a consumer, or a read of its secret.
 pub(super) fn check_consumer(stream: &StreamName, consumer: &StreamName, access: &Access<'_>) -> Result<(), AccessError> {
-    if consumer.as_str().starts_with(PROBLEM_HOOK_CONSUMERS) { require_admin(stream, access) } else { Ok(()) }
-}
-
-fn require_admin(stream: &StreamName, access: &Access<'_>) -> Result<(), AccessError> {
-    if stream.as_str() == REGISTRY { access.check(Right::Admin, REGISTRY) } else { Ok(()) }
+    if stream.as_str() == REGISTRY && consumer.as_str().starts_with(PROBLEM_HOOK_CONSUMERS) {
+        return access.check(Right::Admin, REGISTRY);
+    }
+    Ok(())
 }

@@ -1,5 +1,7 @@
 //! Guarantees that are checked over the lists of all routes, those of Consul included.
 
+mod admin_keys;
+mod consul_scopes;
 mod input;
 mod plain_host;
 mod revocation;

@@ -5,16 +5,19 @@ use std::time::Duration;
 
 use axum::http::header;
 use axum::response::Response;
+use hivemind_api::internal::ConsulSwitch;
 use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
-use hivemind_client::internal::{Query, requests};
+use hivemind_client::internal::{PROBLEM_HOOK_KEYS, Query, requests};
 use hivemind_client::later::PROTECTED;
 use hivemind_client::{Consistency, Records};
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_core::wire::region::RegionName;
 use tokio::time::Instant;
 
 use super::queries::{KeysQuery, TableQuery};
 use super::{KEY_PATTERN, RegionAccess, Waiting, bad_path, entity_tag, record_json, record_stream};
 use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
 use crate::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
 use crate::parameter::{
@@ -292,9 +295,24 @@ async fn put_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Respon
     write(request, &query.table, NewRecord { lifetime_ms, ..NewRecord::new(subject(request)?, request.body.clone().into()) }).await
 }
 
+/// Rejects an anonymous renewal of a key that only admins may change, because a TTL would delete it.
+///
+/// The leader checks all other changes of these keys. It cannot check this one, which does not name its author.
+fn check_renewal(request: &RequestContext, table: &StreamName, key: &Subject) -> Result<(), ApiError> {
+    let is_anonymous = request.credential.is_none() && !matches!(request.client, ClientAddr::Unix(_));
+    let is_problem_hook = table.as_str() == hivemind_api::registry::TABLE && key.as_str().starts_with(PROBLEM_HOOK_KEYS);
+    let needs_admin = is_problem_hook || table.as_str() == ConsulSwitch::TABLE;
+    if is_anonymous && needs_admin && request.options.region.as_str() == RegionName::GLOBAL {
+        let detail = "an anonymous client cannot renew this key; use a credential with the right admin";
+        return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
+    }
+    Ok(())
+}
+
 async fn renew_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
     let subject = subject(request)?;
+    check_renewal(request, &query.table, &subject)?;
     let Some((revision, lifetime_ms)) = request.expected.filter(|revision| *revision != Revision::ANY).zip(query.lifetime_ms) else {
         let detail = "a renewal needs the parameter `ttl`, and the revision of the key in the header `If-Match`";
         return Err(ApiError::new(ApiErrorKind::Changed, detail));
