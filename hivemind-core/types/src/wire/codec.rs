@@ -1,8 +1,11 @@
 //! Binary encoding with size limits. This is the only file that uses bincode.
 
 use bincode::config::{Configuration, Limit, LittleEndian, Varint};
+use bincode::de::read::{BorrowReader, Reader};
+use bincode::de::{BorrowDecode as _, Decoder as _, DecoderImpl};
 use bincode::enc::write::{SizeWriter, Writer};
-use bincode::error::EncodeError;
+use bincode::error::{DecodeError, EncodeError};
+use bincode::serde::BorrowCompat;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -83,7 +86,7 @@ pub fn decode<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<T
     if bytes.len() > LIMIT {
         return Err(WireError::TooLarge { length: bytes.len(), limit: LIMIT });
     }
-    let (value, read) = bincode::serde::decode_from_slice::<T, _>(bytes, config::<LIMIT>()).map_err(|_| WireError::Malformed)?;
+    let (value, read) = decode_with_limit(bytes, LIMIT)?;
     match bytes.len() - read {
         0 => Ok(value),
         extra => Err(WireError::Trailing { extra }),
@@ -103,7 +106,7 @@ pub fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(seed: S, bytes: &'de
 /// # Errors
 /// [`WireError::Malformed`] if the input is not such a value.
 pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<(T, usize), WireError> {
-    bincode::serde::decode_from_slice(bytes, config::<LIMIT>()).map_err(|_| WireError::Malformed)
+    decode_with_limit(bytes, LIMIT)
 }
 
 /// Decodes a value of at most `LIMIT` bytes that may borrow from `bytes`, and advances these past it.
@@ -111,9 +114,54 @@ pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> R
 /// # Errors
 /// [`WireError::Malformed`] if the input does not start with such a value.
 pub fn take<'de, T: Deserialize<'de>, const LIMIT: usize>(bytes: &mut &'de [u8]) -> Result<T, WireError> {
-    let (value, read) = bincode::serde::borrow_decode_from_slice(bytes, config::<LIMIT>()).map_err(|_| WireError::Malformed)?;
+    let (value, read) = decode_with_limit(bytes, LIMIT)?;
     *bytes = &bytes[read..];
     Ok(value)
+}
+
+/// Decodes the value at the start of `bytes`, and returns it with its length.
+///
+/// bincode makes its limit a part of the decoder's type, so each `Deserialize` would be compiled again for each limit. Instead, all callers
+/// share the decoder with the highest limit, and it starts with all but `limit` bytes used up.
+fn decode_with_limit<'de, T: Deserialize<'de>>(bytes: &'de [u8], limit: usize) -> Result<(T, usize), WireError> {
+    let mut decoder = DecoderImpl::new(Unread(bytes), config::<{ usize::MAX }>(), ());
+    decoder.claim_bytes_read(usize::MAX - limit).expect("a new decoder has its whole limit");
+    match BorrowCompat::borrow_decode(&mut decoder) {
+        Ok(BorrowCompat(value)) => Ok((value, bytes.len() - decoder.reader().0.len())),
+        Err(_) => Err(WireError::Malformed),
+    }
+}
+
+/// The rest of the input. bincode's own reader of slices does not tell how much is left.
+struct Unread<'de>(&'de [u8]);
+
+impl<'de> BorrowReader<'de> for Unread<'de> {
+    #[inline]
+    fn take_bytes(&mut self, length: usize) -> Result<&'de [u8], DecodeError> {
+        let Some((taken, rest)) = self.0.split_at_checked(length) else {
+            return Err(DecodeError::UnexpectedEnd { additional: length - self.0.len() });
+        };
+        self.0 = rest;
+        Ok(taken)
+    }
+}
+
+impl Reader for Unread<'_> {
+    #[inline]
+    fn read(&mut self, bytes: &mut [u8]) -> Result<(), DecodeError> {
+        bytes.copy_from_slice(self.take_bytes(bytes.len())?);
+        Ok(())
+    }
+
+    #[inline]
+    fn peek_read(&mut self, length: usize) -> Option<&[u8]> {
+        self.0.get(..length)
+    }
+
+    #[inline]
+    fn consume(&mut self, length: usize) {
+        self.0 = self.0.get(length..).unwrap_or_default();
+    }
 }
 
 /// Deserializes a free text from another node. Since the text may end up in logs and on terminals, characters other
@@ -140,4 +188,36 @@ fn printable_text<'de, D: Deserializer<'de>>(from: D, limit: usize) -> Result<St
 /// What another node decodes of a free text.
 pub(crate) fn printable_prefix(text: &str, limit: usize) -> String {
     text.chars().take(limit).map(|c| if matches!(c, ' '..='~') { c } else { '?' }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    type Sample = (u64, String, Vec<u32>, Option<bytes::Bytes>);
+
+    /// Returns whether the input was accepted.
+    fn compare_with_bincode<const LIMIT: usize>(bytes: &[u8]) -> bool {
+        let expected = bincode::serde::decode_from_slice::<Sample, _>(bytes, config::<LIMIT>()).ok();
+        assert_eq!(decode_prefix::<Sample, LIMIT>(bytes).ok(), expected, "{bytes:?}");
+        expected.is_some()
+    }
+
+    #[test]
+    fn the_shared_decoder_accepts_the_same_input_as_bincode_with_that_limit() {
+        let mut accepted = 0;
+        for length in 0..40 {
+            let sample: Sample = (1 << length, "x".repeat(length), vec![7, 70_000], Some("value".into()));
+            let bytes = encode(&sample);
+            accepted += usize::from(compare_with_bincode::<64>(&bytes));
+            for position in 0..bytes.len() {
+                assert!(!compare_with_bincode::<64>(&bytes[..position]));
+                // This byte announces a number of 64 bits, such as a huge length.
+                let mut damaged = bytes.clone();
+                damaged[position] = 253;
+                compare_with_bincode::<64>(&damaged);
+            }
+        }
+        assert!((1..40).contains(&accepted), "the samples must cross the limit");
+    }
 }

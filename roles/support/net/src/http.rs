@@ -1,6 +1,7 @@
 //! Sends HTTP/1.1 requests to another program: a health check, a web-hook, or a probe of a proxy.
 
 use std::io;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +26,13 @@ use crate::tls;
 
 /// How much of the body of an answer is read, in bytes.
 const MAX_BODY: usize = 64 << 10;
+
+/// A TCP connection, with or without TLS, or a tunnel.
+pub(crate) trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
+
+type Handshake<'a> = Pin<Box<dyn Future<Output = hyper::Result<Connection>> + Send + 'a>>;
 
 /// Begins a request with the headers that all have.
 pub fn request(method: Method, host: &str, path: &str) -> Builder {
@@ -63,10 +71,11 @@ impl HttpSender {
 
     /// Prepares a connection for requests. With `tls_host`, a name or an IP address without brackets, it uses TLS.
     pub async fn open(&self, stream: TcpStream, tls_host: Option<&str>) -> Result<Connection, SendError> {
-        Ok(match tls_host {
-            Some(host) => self.start_http(self.start_tls(stream, host, None).await.map_err(SendError::Tls)?).await?,
-            None => self.start_http(stream).await?,
-        })
+        let stream: Box<dyn ByteStream> = match tls_host {
+            Some(host) => Box::new(self.start_tls(stream, host, None).await.map_err(SendError::Tls)?),
+            None => Box::new(stream),
+        };
+        Ok(self.start_http(stream).await?)
     }
 
     /// `protocol` is the one that the handshake offers (ALPN).
@@ -81,7 +90,13 @@ impl HttpSender {
         TlsConnector::from(config).connect(name, stream).await.map_err(tls::describe)
     }
 
-    pub(crate) async fn start_http(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> hyper::Result<Connection> {
+    /// The stream and the future are boxed, so that hyper's client is compiled once, instead of for each kind of stream in each crate.
+    #[inline(never)]
+    pub(crate) fn start_http(&self, stream: Box<dyn ByteStream>) -> Handshake<'_> {
+        Box::pin(self.handshake(stream))
+    }
+
+    async fn handshake(&self, stream: Box<dyn ByteStream>) -> hyper::Result<Connection> {
         let mut client = hyper::client::conn::http1::Builder::new();
         if let Some(bytes) = self.max_header_bytes {
             client.max_buf_size(bytes);

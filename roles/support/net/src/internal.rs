@@ -36,7 +36,7 @@ pub fn open_tcp_tables() -> io::Result<impl BufRead> {
 /// Prepares any byte stream for HTTP requests.
 #[cfg(feature = "http")]
 pub async fn http_over(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Option<Connection> {
-    HttpSender::default().start_http(stream).await.ok()
+    HttpSender::default().start_http(Box::new(stream)).await.ok()
 }
 
 /// The first `limit` bytes of the answer to a request. `None` unless it succeeds.

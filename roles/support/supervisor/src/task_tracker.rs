@@ -41,6 +41,11 @@ impl TaskTracker {
 
     /// Spawns a task. It counts as running until it returns, panics or is dropped. A task that lives longer than a request needs a supervisor.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(Box::pin(task));
+    }
+
+    /// tokio's code for a task is compiled again for each type of future, so all tasks have the same type.
+    fn spawn_boxed(&self, task: TaskRun<'static>) {
         let guard = self.running.subscribe();
         // Not supervised here: the caller decides that.
         tokio::spawn(async move {
