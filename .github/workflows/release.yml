@@ -6,11 +6,28 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 jobs:
-  release:
+  advisories:
     runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Install cargo-deny
+        run: cargo install --locked --debug cargo-deny
+      - name: Check the dependencies for security advisories
+        run: cargo deny check advisories
+
+  build:
+    strategy:
+      matrix:
+        include:
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
@@ -21,7 +38,28 @@ jobs:
       - name: Build
         run: hivemind-node/packaging/release
       - name: Check that the tag names the version
-        run: test -f "dist/hivemind-${GITHUB_REF_NAME#v}-linux-amd64.tar.gz"
+        run: test -f "dist/hivemind-${GITHUB_REF_NAME#v}-linux-${{ matrix.arch }}.tar.gz"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.arch }}
+          path: dist/hivemind*
+
+  publish:
+    needs: [advisories, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          path: dist
+          merge-multiple: true
+      - name: Write the checksums of both architectures
+        run: cd dist && sha256sum hivemind* >SHA256SUMS
       - name: Publish
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md dist/hivemind* dist/SHA256SUMS
         env:

@@ -1,6 +1,7 @@
 """Measures membership in turns: hivemind, Serf and Consul. Prints medians, and the worst sample in brackets.
 
-It fails unless an idle host has less resident memory than with Serf.
+It fails unless an idle host has less anonymous memory than with Serf.
+Resident memory also counts pages of the binary, which Linux can drop.
 """
 
 import argparse
@@ -22,7 +23,7 @@ Samples = dict[str, list[float]]
 SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "site": HivemindInSite, "Serf": Serf, "Consul": Consul}
 TIMEOUT = 150
 BYTES = "idle: IP bytes a second, mean of all nodes"
-RESIDENT = "idle host: resident memory, MB"
+ANONYMOUS = "idle host: anonymous memory, MB"
 ETHER_TYPE_IP = 0x0800
 # The first word of a row is its scenario.
 SIMULATED = {
@@ -67,7 +68,8 @@ def measure_idle(system: System, seconds: int) -> Samples:
     of_all = sent_bytes() - sent
     return {
         "idle host: CPU, % of a core": [(host.processor_seconds() - old) * 100 / seconds for host, old in zip(hosts, used, strict=True)],
-        RESIDENT: [host.megabytes("Rss", "smaps_rollup") for host in hosts],
+        ANONYMOUS: [host.megabytes("Anonymous", "smaps_rollup") for host in hosts],
+        "idle host: resident memory, MB": [host.megabytes("Rss", "smaps_rollup") for host in hosts],
         "idle host: proportional memory, MB": [host.megabytes("Pss", "smaps_rollup") for host in hosts],
         BYTES: [of_all / seconds / len(system.programs)],
         "idle: IP bytes a second, mean of the plain hosts": [(of_all - of_servers) / seconds / len(hosts)],
@@ -160,6 +162,6 @@ if arguments.samples:
 print("| what |", " | ".join(columns), "|\n" + "|---" * (1 + len(columns)) + "|")
 for title in sorted({row for column in columns.values() for row in column}):
     print(f"| {title} |", " | ".join(cell(column[title]) for column in columns.values()), "|")
-resident = {title: statistics.median(columns[title][RESIDENT]) for title in arguments.systems}
-if {"hivemind", "Serf"} <= resident.keys() and resident["hivemind"] >= resident["Serf"]:
-    sys.exit("an idle host has no less resident memory than with Serf; renew the lists of functions, as CONTRIBUTING.md says")
+anonymous = {title: statistics.median(columns[title][ANONYMOUS]) for title in arguments.systems}
+if {"hivemind", "Serf"} <= anonymous.keys() and anonymous["hivemind"] >= anonymous["Serf"]:
+    sys.exit("an idle host has no less anonymous memory than with Serf")

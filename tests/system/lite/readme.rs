@@ -58,7 +58,9 @@ fn examples(page: &str, language: &str) -> Vec<String> {
 #[test]
 fn the_demo_answers_the_examples_of_both_readmes() {
     let [demo, dig, curl, _nginx, _own] = examples(LITE_README, "sh").try_into().unwrap();
-    assert_eq!(examples("README.md", "sh"), [demo.as_str(), "./test"]);
+    // The tests of the package run the demo from the image.
+    let from_image = concat!("docker run --rm -it --network host localhost/hivemind:", env!("CARGO_PKG_VERSION"), " hivemind-lite --demo");
+    assert_eq!(examples("README.md", "sh"), [demo.as_str(), from_image, "./test"]);
     let machine = Machine::new();
     let mut lite = machine.start(&demo);
     machine.expect(&dig, &["127.0.1.1\n", "127.0.1.2\n", "127.0.1.3\n"]);

@@ -13,18 +13,41 @@ const UNPACK: &str = concat!(
 );
 const VOLUME: &str = "/srv/bundle/rootfs/var/lib/hivemind";
 
+/// Unpacks the image, and returns the description of its process.
+fn unpack(sandbox: &Sandbox) -> Value {
+    sandbox.sh(UNPACK);
+    let mut config: Value = sandbox.run("cat /srv/bundle/config.json").json();
+    config["process"].take()
+}
+
+fn words(list: &Value) -> String {
+    Vec::from_iter(list.as_array().unwrap().iter().map(|word| word.as_str().unwrap())).join(" ")
+}
+
+/// The start of a command line that runs in the unpacked image.
+fn container_prefix(process: &Value) -> String {
+    let user = &process["user"];
+    // Unoptimized code needs more stack.
+    let environment = format!("{} RUST_MIN_STACK=16777216", words(&process["env"]));
+    format!("env -i {environment} $(command -v chroot) --userspec {}:{} /srv/bundle/rootfs", user["uid"], user["gid"])
+}
+
+#[test]
+fn the_demo_runs_from_the_image() {
+    let sandbox = Sandbox::without_systemd();
+    let container = container_prefix(&unpack(&sandbox));
+    let _demo = sandbox.start_daemon(&format!("{container} hivemind-lite --demo"));
+    sandbox.wait_for_output("dig +short @127.0.0.1 -p 5300 web.service.hive | sort", "127.0.1.1\n127.0.1.2\n127.0.1.3\n");
+    sandbox.wait_for_output("curl --silent --header 'Accept: text/html' http://127.0.0.1:6553/", "<html");
+}
+
 #[test]
 fn the_root_file_system_of_the_image_answers_dns_without_root_rights() {
     let sandbox = Sandbox::without_systemd();
-    sandbox.sh(UNPACK);
-    let config: Value = sandbox.run("cat /srv/bundle/config.json").json();
-    let process = &config["process"];
-    let words = |list: &Value| Vec::from_iter(list.as_array().unwrap().iter().map(|word| word.as_str().unwrap())).join(" ");
-    let (user, group) = (&process["user"]["uid"], &process["user"]["gid"]);
-    assert_ne!(user, 0);
-    // Unoptimized code needs more stack.
-    let environment = format!("{} RUST_MIN_STACK=16777216", words(&process["env"]));
-    let container = format!("env -i {environment} $(command -v chroot) --userspec {user}:{group} /srv/bundle/rootfs");
+    let process = unpack(&sandbox);
+    assert_ne!(process["user"]["uid"], 0);
+    let group = &process["user"]["gid"];
+    let container = container_prefix(&process);
 
     sandbox.sh("ip address add 192.0.2.1 dev lo");
     // As Kubernetes mounts a new file system for a group.

@@ -38,7 +38,7 @@ fn the_checksums_cover_the_archive_the_package_and_the_image() {
 
 #[test]
 fn wrong_arguments_build_nothing() {
-    for arguments in [&["--program"][..], &["--program", "missing"], &["--help"], &["one", "two"]] {
+    for arguments in [&["--program"][..], &["--program", "missing"], &["--help"], &["one", "two"], &["--arch"], &["--arch", "sparc"]] {
         assert_eq!(CommandOutput::new(&script().args(arguments).timed_output().unwrap()).status, 2, "{arguments:?}");
     }
 }
