@@ -234,6 +234,7 @@ pub async fn run(load: Load, limit: Duration) -> Result<usize> {
 }
 
 #[cfg(test)]
+#[cfg(feature = "system-tests")]
 mod tests {
     use super::*;
 

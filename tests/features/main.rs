@@ -6,7 +6,7 @@ use std::process::Command;
 
 /// Each crate that cargo would build for the tests of a selection, with its features.
 fn crates(selection: &str) -> BTreeSet<String> {
-    let arguments = ["tree", selection, "--frozen", "--prefix", "none", "--format", "{p} {f}"];
+    let arguments = ["tree", selection, "--features=system-tests", "--frozen", "--prefix", "none", "--format", "{p} {f}"];
     let output = Command::new(env!("CARGO")).args(arguments).output().expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
