@@ -35,6 +35,16 @@ hivemind_test_support::for_each_release! {
     }
 }
 
+mod later_examples {
+    hivemind_test_support::for_each_release! {
+        since "5a38b83d":
+
+        mod stock_ledger {
+            include!(concat!("../../released/", commit!(), "/code/stock_ledger.rs"));
+        }
+    }
+}
+
 /// The frozen program cannot build `Settings`, because it has one more field with the Cargo feature `injected-bugs`.
 #[test]
 fn the_settings_of_a_machine_have_no_new_field() {

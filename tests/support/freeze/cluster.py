@@ -321,7 +321,7 @@ def cluster_scenario(output: Path) -> None:
     )
     scenario.poll("api eu1 /api/v1/admitted", "web1", ignored="id state")
     scenario.poll("api eu1 /api/v1/ca", "former", ignored="certificate")
-    scenario.poll("api eu1 /api/v1/regions/eu", "eu1")
+    scenario.poll("api eu1 /api/v1/regions/eu", "eu1", ignored="comparisons")
     scenario.poll("api eu1 /api/v1/configs/web1", "8080", "ssh", ignored="seq id hash output")
     scenario.poll("api eu1 /api/v1/services", "old version", "cache", "outside", "shop-1", "moved", "rpc-1", ignored="output reason")
     scenario.poll("ask-dns v1.2.node_exporter.service.hive A", "192.0.2.72")
@@ -358,6 +358,8 @@ def cluster_scenario(output: Path) -> None:
     scenario.run(f"on proxy1 join $(on eu1 token create --roles host,nginx) {options} >&2; echo '[roles.nginx]' >> proxy1/node.toml")
     scenario.start("proxy1")
     scenario.poll("api proxy1 /metrics | grep -c '^# TYPE hivemind_nginx_reloads_total '")
+    # The metric of equal replicas appears after the first comparison.
+    scenario.poll("on eu1 region verify global >&2")
     scenario.save("cluster")
 
 

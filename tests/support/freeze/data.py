@@ -13,6 +13,7 @@ from pathlib import Path
 
 import cluster
 import lite_folder
+import operations
 import sites
 import state_machine
 
@@ -24,6 +25,8 @@ def main(programs: Path, sources: Path, output: Path) -> None:
     cluster.freeze(programs, sources, output)
     sites.freeze(output / "sites")
     state_machine.freeze(output / "state-machine")
+    state_machine.freeze_second_version(output / "state-machine-2")
+    operations.freeze(output / "operations")
     lite_folder.freeze(sources, output)
 
 

@@ -17,7 +17,8 @@ SCRIPTS = {
     # Without the boot id of the archive, each host would report a reboot, which ends its sessions and bound entries.
     "as-host": "#!/bin/sh\nexec unshare --mount sh -ec 'mount -n --bind /run/boot-id /proc/sys/kernel/random/boot_id\n"
     'LD_PRELOAD=$CLOCK_LIBRARY exec "$@"\' sh "$@"\n',
-    "daemon": '#!/bin/sh\nexec as-host hivemind-node --config "/run/$1/node.toml"\n',
+    # A host with a file `program` runs that instead of the daemon.
+    "daemon": '#!/bin/sh\n[ ! -e "/run/$1/program" ] || exec "/run/$1/program"\nexec as-host hivemind-node --config "/run/$1/node.toml"\n',
     "api": "#!/bin/sh\nhost=$1 path=$2; shift 2\n"
     'exec curl -sS --fail-with-body -m 30 --unix-socket "/run/$host/data/hivemind.sock" "http://localhost$path" "$@"\n',
     "ask-dns": '#!/bin/sh\ndig @127.0.0.1 -p 5300 +short +tries=1 "$@" | sort\n',
@@ -57,7 +58,7 @@ def sh(command: str) -> str:
     return result.stdout
 
 
-def until(command: str, *expected: str, seconds: int = 40) -> str:
+def until(command: str, *expected: str, seconds: int = 90) -> str:
     """Repeats a command until it succeeds, and prints all expected texts."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
@@ -87,6 +88,14 @@ def kill(*hosts: str) -> None:
 
 def node_options(host: str, number: int) -> str:
     return f"--name {host} --data-dir /run/{host}/data --listen 127.0.0.{number}:6550 --http-listen 127.0.0.{number}:6553"
+
+
+def take_snapshots(voter: str, in_region: str, in_control_plane: str) -> None:
+    """Waits until the snapshots contain these texts. A purge causes one of `global`. The control plane needs at most 1,536 entries."""
+    sh(f"on {voter} kv put purged x; on {voter} kv purge purged")
+    until(f"grep -q {in_region} {voter}/data/groups/snapshots-*/*")
+    sh(f"""api {voter} '/api/v1/grants#[1-1536]' --json '{{"enabled": true}}'""")
+    until(f"grep -q {in_control_plane} {voter}/data/snapshots/*")
 
 
 def clear() -> None:

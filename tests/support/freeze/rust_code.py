@@ -12,7 +12,10 @@ import re
 import sys
 from pathlib import Path
 
-EXAMPLES = {"custom_role": "examples/custom_role.rs", "embedded_node": "examples/embedded_node.rs", "haproxy_role": "examples/haproxy_role/src/lib.rs"}
+EXAMPLES = {"custom_role": "examples/custom_role.rs", "embedded_node": "examples/embedded_node.rs", "haproxy_role": "examples/haproxy_role/src/lib.rs",
+    "stock_ledger": "examples/stock_ledger/main.rs"}
+# The plain `rust` blocks of this guide are excerpts of an example, and do not compile alone.
+GUIDE_WITH_EXCERPTS = "docs/guides/state-machines.md"
 # Tools of the project's own tests.
 UNSTABLE = {"InjectedBug"}
 # The first line of a crate whose own paths are not promised. No crate of 0.1.1 has it, so all their paths are frozen there.
@@ -53,6 +56,17 @@ class Unnameable(Exception):
     """A type that a program cannot write down."""
 
 
+def example_code(file):
+    """An example as one file, with its modules inline."""
+
+    def inline(declaration):
+        code = example_code(file.with_stem(declaration[1])).replace("use crate::", "use super::")
+        return f"mod {declaration[1]} {{\n{code}}}"
+
+    text = re.sub(r"^//!", "//", file.read_text(), flags=re.M)
+    return re.sub(r"^mod (\w+);$", inline, text, flags=re.M)
+
+
 def manual_examples(sources):
     """Each block that rustdoc compiles, in a module. A block that rustdoc also runs gets a test."""
     files = [*sources.glob("docs/guides/*.md"), *sources.glob("docs/reference/*.md")]
@@ -67,6 +81,8 @@ def manual_examples(sources):
             text = "\n".join(re.findall(r"^\s*//[/!] ?(.*)$", text, re.M))
         blocks = re.findall(r"^```([^\n]*)\n(.*?)^```$", text, re.M | re.S)
         kinds = ["rust", "rust,no_run"] + (["", "no_run"] if file.suffix == ".rs" else [])
+        if file == sources / GUIDE_WITH_EXCERPTS:
+            kinds.remove("rust")
         for number, (kind, code) in enumerate((block for block in blocks if block[0] in kinds), 1):
             code = re.sub(r"^(\s*)#( |$)", r"\1", code, flags=re.M).replace('#[cfg(feature = "io")]\n', "")
             # The examples in the parts of hivemind-node imitate that crate. A program uses the real one.
@@ -104,7 +120,9 @@ class Libraries:
         for item in (crate["index"][str(number)] for number in module["inner"]["module"]["items"]):
             hidden = is_hidden or "doc(hidden)" in json.dumps(item["attrs"])
             use = item["inner"].get("use")
-            assert not (use and use["is_glob"]), path
+            if use and use["is_glob"]:
+                self.visit(crate, crate["index"][str(use["id"])], path, hidden)
+                continue
             key, name = (self.key(crate, use["id"]), use["name"]) if use else (self.key(crate, item["id"]), item["name"])
             if item["visibility"] != "public" or not key or (key[1], name) == ("module", INTERNAL_MODULE):
                 continue
@@ -270,7 +288,9 @@ class ItemCode:
                     self.self_type = self.type(part["for"])
                     yield self.use(member, f"<{self.self_type}>::{member['name']}", part["generics"])
                 except Unnameable:
-                    if not names:
+                    # A generic function cannot be named without its types.
+                    own = member["inner"].get("function", {}).get("generics", {}).get("params", [])
+                    if not names and all("lifetime" in parameter["kind"] for parameter in own):
                         yield f"let _ = {path}::{member['name']};"
 
     def use(self, item, path, *outer_generics):
@@ -343,7 +363,7 @@ def api_lines(libraries):
 def main(sources, rustdoc, output):
     output.mkdir(parents=True, exist_ok=True)
     for name, path in EXAMPLES.items():
-        (output / f"{name}.rs").write_text(re.sub(r"^//!", "//", (sources / path).read_text(), flags=re.M))
+        (output / f"{name}.rs").write_text(example_code(sources / path))
     (output / "manuals.rs").write_text("\n".join(manual_examples(sources)))
     libraries = Libraries(rustdoc)
     libraries.add_reachable_types()

@@ -1,17 +1,22 @@
-"""A cluster with data centres and a ship, queued events, ephemeral hosts, hosts that are down, and encrypted backups."""
+"""A cluster with datacenters and a ship, queued events, announcements, ephemeral hosts, hosts that are down, and encrypted backups."""
 
 from pathlib import Path
 
-from machine import INTERFACE, PHASES, begin_cluster, kill, new_boot_id, node_options, pack_cluster, sh, start, stop, until
+from machine import INTERFACE, PHASES, begin_cluster, kill, new_boot_id, node_options, pack_cluster, sh, start, stop, take_snapshots, until
 from scenario import Scenario
 
 SHIP_GRANTS = "--grant 'read */*' --grant 'write aurora/*' --grant 'write global/*'"
 CUT_OFF = "api oslo1 /api/v1/members | jq -c '[.members[] | select(.cut_off) | .name] | sort'"
+DATACENTERS = "curl -sSf -m 30 http://127.0.0.1:8500/v1/catalog/datacenters | jq -c sort"
 EVENTS = "api {} /api/v1/streams/engine/records | jq -c '[.records[] | {{subject, text, author}}]'"
 
 
 def queue(text: str, stream: str = "engine") -> str:
     return f"api ship1 /api/v1/host/queue/{stream}/aurora.speed -d {text} -H 'Idempotency-Key: {text}'"
+
+
+def announce(name: str) -> str:
+    return f"""api ship1 '/srv/radar?ttl=300d' --json '{{"name": "{name}", "endpoints": {{"http": "http://localhost:81/"}}}}'"""
 
 
 def add_host(host: str, number: int, token_options: str, options: str = "") -> None:
@@ -27,30 +32,30 @@ def add_host(host: str, number: int, token_options: str, options: str = "") -> N
 
 
 def add_data(phase: str, number: int) -> None:
-    """An ephemeral host that is down, a site that is cut off, a reboot of the ship, and one of its events."""
+    """Ephemeral hosts that are down and gone, a dormant host, a partitioned datacenter, a reboot of the ship, and one of its events."""
+    add_host(f"{phase}-gone", number + 10, "--ephemeral --site oslo")
+    stop(f"{phase}-gone")
+    sh(f"rm -r {phase}-gone")
+    add_host(f"{phase}-dormant", number + 11, "--site oslo")
     add_host(f"{phase}-spot", number, "--ephemeral --forget-after 30d --site oslo")
-    add_host(f"{phase}-remote", number + 1, f"--site {phase}")
-    kill(f"{phase}-spot", f"{phase}-remote")
+    roles = "--roles host,consul_api"
+    consul = f"--set consul_api.datacenter=dc-{phase} --set consul_api.listen=127.0.0.{number + 1}:8500"
+    add_host(f"{phase}-remote", number + 1, f"--site {phase} {roles}", f"{roles} {consul}")
+    until(DATACENTERS, f"dc-{phase}")
+    sh(f"on oslo1 site set aurora --away {number}0d")
+    kill(f"{phase}-dormant", f"{phase}-spot", f"{phase}-remote")
     stop("ship1")
     new_boot_id()
     start("ship1")
     until(queue(phase))
     until(EVENTS.format("oslo1"), phase)
-    until("api oslo1 /api/v1/failed", f"{phase}-spot")
+    until("api oslo1 /api/v1/failed", f"{phase}-spot", f"{phase}-dormant")
     until(CUT_OFF, f"{phase}-remote", seconds=120)
-
-
-def take_snapshots() -> None:
-    """A purge causes a snapshot of its region. The control plane takes one after at most 1,536 entries."""
-    sh("on oslo1 kv put purged x; on oslo1 kv purge purged")
-    until("grep -q engine oslo1/data/groups/snapshots-*/*")
-    sh("""api oslo1 '/api/v1/grants#[1-1536]' --json '{"enabled": true}'""")
-    until("grep -q snapshot-remote oslo1/data/snapshots/*")
 
 
 def create_cluster() -> None:
     sh(f"""
-        on oslo1 init {node_options("oslo1", 1)} --site oslo --roles dns_processor,host,observer > secrets
+        on oslo1 init {node_options("oslo1", 1)} --site oslo --roles dns_processor,host,observer,consul_api > secrets
         grep ^hmr1- secrets > recovery-key; rm secrets
         age-keygen -o backup-key; echo 'a long passphrase' > passphrase
     """)
@@ -70,7 +75,9 @@ def create_cluster() -> None:
     """)
     until("on ship1 kv put course 270 --region aurora")
     add_data("snapshot", 3)
-    take_snapshots()
+    take_snapshots("oslo1", in_region="engine", in_control_plane="snapshot-remote")
+    # With this setting, each request of `take_snapshots` would wait for the ship. It applies from the ship's next start.
+    sh("""sed -i '1i remote_services = ["web"]' ship1/node.toml""")
     add_data("log", 5)
     sh("on oslo1 leader prefer --region aurora aurora; on oslo1 member set ship1 --site aurora")
     until("""api ship1 '/api/v1/sessions?region=aurora' --json '{"name": "pump", "host": "ship1"}'""")
@@ -79,18 +86,23 @@ def create_cluster() -> None:
     until("api oslo1 /api/v1/queues", "ship1")
     until("api ship1 '/api/v1/kv?prefix=ships/&consistency=local'; grep -q harbour ship1/data/table-copies/db")
     sh("on oslo1 backup key.age --recipient $(age-keygen -y backup-key); on oslo1 backup passphrase.age --age-passphrase-file passphrase")
+    sh(f"on oslo1 backup aurora.backup --region aurora; {announce('in-port')}")
     kill("ship1")
     until(CUT_OFF, "ship1", seconds=180)
+    # The ship does not learn of these rotations. Format 3 keeps only four former secrets for queued events.
+    sh("for _ in 1 2 3 4 5 6; do on oslo1 credential rotate sensor --overlap 1s; sleep 1; done")
     stop("oslo1")
     start("ship1")
     until(queue("waiting"))
     sh(queue("signed") + " --oauth2-bearer $(cat sensor.credential)")
+    until(announce("at-sea"))
     stop("ship1")
-    sh("ls ship1/data/{boot-1,region-boots-1,cache.spare} oslo1/data/last-backup-1")
+    sh("ls ship1/data/{announcements-1,boot-1,region-boots-1,cache.spare} oslo1/data/last-backup-1")
 
 
 def read_cluster_state(scenario: Scenario, voter: str) -> None:
     scenario.poll(f"api {voter} /api/v1/timing", "3600")
+    scenario.poll(f"api {voter} /api/v1/sites/away", "aurora")
     scenario.poll(f"api {voter} /api/v1/tokens", "forget_after_s", "aurora")
     scenario.poll(f"api {voter} /api/v1/admitted | jq -c '[.hosts[] | select(.token)]'", "ephemeral", "aurora", ignored="id state member")
     for region, site in [("global", "oslo"), ("aurora", "aurora")]:
@@ -108,6 +120,7 @@ def cluster_scenario(output: Path) -> None:
     for text in ["log", "waiting", "new"]:
         scenario.run(f"{queue(text)} >&2")
     scenario.poll("api ship1 /api/v1/host/queue", "later", ignored="reason")
+    scenario.poll("api ship1 /srv/radar/at-sea | jq -c '{name, endpoints}'", "81")
 
     scenario.start("oslo1")
     read_cluster_state(scenario, "oslo1")
@@ -115,9 +128,14 @@ def cluster_scenario(output: Path) -> None:
     scenario.poll(CUT_OFF, '["log-remote","snapshot-remote"]')
     scenario.poll("api oslo1 /api/v1/members | jq -c '[.members[] | {name, site, behind_nat}] | sort_by(.name)'", "aurora")
     scenario.poll("api oslo1 /api/v1/failed", "snapshot-spot", "log-spot")
-    scenario.poll("api oslo1 '/api/v1/services?down=true'", "snapshot-spot", "log-spot", "ship1", ignored="reason distance")
+    web = "api oslo1 '/api/v1/services?down=true' | jq -c '[.services[] | select(.name == \"web\")]'"
+    scenario.poll(web, "snapshot-spot", "log-spot", "ship1", ignored="reason distance")
     scenario.run("on oslo1 stream create later >&2; on ship1 queue retry >&2")
     scenario.poll("api oslo1 /api/v1/streams/later/records | jq -c '[.records[].text]'", "refused")
+
+    for name in ["in-port", "at-sea"]:
+        scenario.poll(f"api oslo1 /srv/radar/{name} | jq -c '{{name, endpoints}}'", "81")
+    scenario.poll(DATACENTERS, "dc-snapshot", "dc-log")
 
     scenario.start("snapshot-remote")
     scenario.poll(CUT_OFF, '["log-remote"]')
@@ -125,6 +143,12 @@ def cluster_scenario(output: Path) -> None:
     scenario.poll("ask-dns web.near.hive A", "192.0.2.3")
     scenario.run(f"on spot3 join --token-file log-spot.token {node_options('spot3', 7)} >&2")
     scenario.poll("""api oslo1 /api/v1/admitted | jq -c '.hosts[] | select(.name == "spot3")'""", "oslo", ignored="public_key")
+    for phase in PHASES:
+        # A dormant host returns with its former ID.
+        scenario.start(f"{phase}-dormant")
+        scenario.poll(f"api oslo1 /api/v1/members/{phase}-dormant | jq -c '{{id, state}}'", "reachable")
+        # This fails for a name that the voters do not remember.
+        scenario.run(f"on oslo1 evict {phase}-gone >&2")
     scenario.save("cluster")
     metrics = sh(f"api oslo1 /metrics | {INTERFACE} metrics | grep -E '^hivemind_(site|queue)_'")
     (output / "metrics.txt").write_text(metrics)
@@ -139,6 +163,9 @@ def backup_scenario(output: Path) -> None:
     scenario.start("oslo2")
     read_cluster_state(scenario, "oslo2")
     scenario.poll("api oslo2 /api/v1/queues", "ship1")
+    # Otherwise the recovery is refused until the restored voter finds that the ship is partitioned, which takes minutes.
+    scenario.poll("on oslo2 region delete aurora --yes >&2 || true; api oslo2 /api/v1/regions | jq -c '[.regions[].name]'", '["global"]')
+    scenario.poll("on oslo2 region recover aurora --from aurora.backup --yes >&2 || true; on oslo2 kv get course --region aurora", "270")
     scenario.save("backup")
 
 

@@ -30,7 +30,7 @@ fn hosts_of_96024b3_get_strict_certificates_from_their_rotated_ca() {
 }
 
 #[test]
-fn hosts_of_later_releases_get_strict_certificates() {
+fn hosts_of_releases_up_to_a46b41d6_get_strict_certificates() {
     for commit in ["f1457315", "f96f4a33", "a46b41d6"] {
         assert_replaced(commit, &["eu1", "web1"]);
     }

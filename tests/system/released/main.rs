@@ -10,5 +10,6 @@ mod from_96024b3;
 mod newer_versions;
 mod offline_backups;
 mod release;
+mod since_5a38b83d;
 mod since_a46b41d6;
 mod since_f1457315;

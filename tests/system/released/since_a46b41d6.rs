@@ -2,11 +2,11 @@
 
 use hivemind_test_support::paths::program;
 
-use crate::release::Release;
+use crate::release::{Machine, Release};
 use crate::since_f1457315::{MINUTE, perform};
 
 hivemind_test_support::for_each_release! {
-    since a46b41d6:
+    since "a46b41d6":
 
     #[test]
     fn sites_queues_and_ephemeral_hosts_continue_and_have_all_metrics() {
@@ -34,12 +34,19 @@ fn continue_sites(folder: &'static str) {
     Release(folder).wait_for_metrics(&machine, "oslo1");
 }
 
-fn continue_program(folder: &'static str) {
-    let mut machine = Release(folder).unpack(MINUTE);
+/// A machine with the archive of this folder, on which scripts find today's `ledger`.
+pub(crate) fn unpack_with_program(folder: &'static str) -> Machine {
+    let machine = Release(folder).unpack(MINUTE);
     std::os::unix::fs::symlink(program("examples/ledger"), machine.path("bin/ledger")).unwrap();
+    machine
+}
+
+fn continue_program(folder: &'static str) {
+    let mut machine = unpack_with_program(folder);
     machine.perform(&Release(folder).read("scenarios/cluster.jsonl"));
 
-    // The program runs until its input ends, so the feature makes a region of a running state machine.
+    // The program runs until its input ends, so the feature makes a region of a running state machine. After a46b41d6, it is one
+    // from the start.
     let adoption = "exec 3> >(as-host ledger /run/ledger1/data > stock)
         timeout 30 bash -c 'until on ledger1 features enable --all && on ledger1 region show ledger; do sleep 0.2; done'
         echo 'desks 3' >&3; exec 3>&-; wait $!";
@@ -51,8 +58,7 @@ fn continue_program(folder: &'static str) {
 }
 
 fn restore_program(folder: &'static str) {
-    let machine = Release(folder).unpack(MINUTE);
-    std::os::unix::fs::symlink(program("examples/ledger"), machine.path("bin/ledger")).unwrap();
+    let machine = unpack_with_program(folder);
     machine.run(&format!("tar -xf '{}' --no-same-owner", Release(folder).path("backup.tar.xz").display())).success();
     // Only its log has the chairs.
     machine.run("hivemind backup folder.backup --data-dir ledger1/data").success();
