@@ -73,8 +73,7 @@ def drill(
         company.callback(company.save_logs, logs)
         print(f"{len(company.machines)} daemons run; 0 s is {time.strftime('%H:%M:%S', time.gmtime())} UTC in their logs")
         trial = Trial(company, show=partial(print, flush=True))
-        if not release:
-            trial.pager.connect()
+        trial.pager.connect()
         if with_spare_outage:
             trial.pager.break_spare_service()
         trial.run(plan, seconds)

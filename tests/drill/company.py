@@ -18,7 +18,7 @@ from .layout import Host, Instance, Layout, Service, Site, Source
 from .machine import Machine
 from .office import Office
 from .record import Problem
-from .ship.crew import FORMER_GRANTS, Crew, grants_of
+from .ship.crew import Crew
 from .stock.host import StockHost
 from .stock.warehouse import DELIVERIES, Warehouse
 from .works import through_nginx
@@ -63,8 +63,6 @@ class Company(Cluster):
             machine.settings["commands.allow"] = f"shellcommand={public_key}"
             if self.release:
                 machine.programs = self.release
-                if host.site.is_ship:
-                    machine.grants = FORMER_GRANTS
             if host.is_voter:
                 machine.disk.mount(self, DISK_BYTES)
             self.machines[host] = machine
@@ -73,19 +71,10 @@ class Company(Cluster):
         self._create_credentials()
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(self.install, [machine for host, machine in self.machines.items() if not host.is_voter]))
-        if self.layout.stock_hosts and not self.release:
+        if self.layout.stock_hosts:
             self._start_stock_ledger()
         self.offices = [self._open_office(site, router) for site, router in self.routers.items()]
         until(self.is_whole, 60)
-
-    def use_new_features(self) -> None:
-        """After the upgrade: sets up what the last release lacks."""
-        for host, machine in self.machines.items():
-            if host.site.is_ship:
-                machine.grants = grants_of(host.site)
-                changes = [f"--grant={grant}" for grant in machine.grants] + [f"--revoke={grant}" for grant in FORMER_GRANTS]
-                self.administer("member", "set", host.name, *changes)
-        self._start_stock_ledger()
 
     def _build_networks(self) -> None:
         for number, site in enumerate(self.layout.sites.values(), start=1):

@@ -51,14 +51,12 @@ class Trial:
         self.pager = Pager(company, self.record, self._now)
 
     def run(self, plan: list[Round], seconds: float = math.inf) -> None:
-        """No round begins after `seconds`. A company with the last release upgrades first, and only then connects the pager."""
+        """No round begins after `seconds`. A company with the last release upgrades first."""
         with self._users:
-            self._start_released_works()
+            self._start_works()
             if self._company.release:
                 self._play([Upgrade(self._company.layout, "all", BETWEEN_UPGRADES)])
                 assert not self.record.errors, f"the upgrade has failed: {self.record.errors}"
-                self.pager.connect()
-            self._start_new_works()
             try:
                 for events in plan:
                     if self._now() > seconds:
@@ -98,27 +96,20 @@ class Trial:
         with contextlib.suppress(TimeoutError):
             until(lambda: not any(long_outages_are_reported(self.record)), REPORTED_WITHIN)
 
-    def _start_released_works(self) -> None:
+    def _start_works(self) -> None:
         if ship := self._company.layout.ship:
             self._hire_crew(ship)
         for office in self._company.offices:
             self._users.repeat(office, partial(self._watch_problems, office.site), BETWEEN_PROBLEM_LISTS)
         if self._company.layout.has_bank:
             self._company.open_bank(self.record.ledger, self._now)
-            self._start_bank_works(are_new=False)
-
-    def _start_new_works(self) -> None:
-        """The last release cannot do these."""
-        if self._company.layout.ship:
-            self._company.crew.create_credential()
-        if self._company.layout.has_bank:
-            self._start_bank_works(are_new=True)
+            self._start_bank_works()
         if self._company.stock_hosts:
             self._open_warehouse()
 
-    def _start_bank_works(self, are_new: bool) -> None:
+    def _start_bank_works(self) -> None:
         for office in self._company.offices:
-            for work in self._company.bank.works_in(office.site, are_new):
+            for work in self._company.bank.works_in(office.site):
                 self._users.repeat(office, work, BETWEEN_TASKS)
 
     def _open_warehouse(self) -> None:

@@ -126,15 +126,13 @@ class Work:
     #: The only one of its credential.
     grant: str
     client: type[Client] = Client
-    #: The last release cannot do it.
-    is_new: bool = False
 
 
 BILLING = Work("fetches", Branch.consume, f"write global/{ORDERS}")
 WORKS = [
     Work("transfers", Branch.transfer, f"write global/{KEYS}/bank"),
     Work("locks", Branch.hold_lock, "write global/registry"),
-    Work("waiters", Branch.miss_turn, "write global/registry/srv/closing", is_new=True),
+    Work("waiters", Branch.miss_turn, "write global/registry/srv/closing"),
     Work("elections", Branch.lead_database, f"write global/{KEYS}/database", ConsulClient),
     Work("orders", Branch.order, f"write global/{ORDERS}"),
     BILLING,

@@ -40,10 +40,9 @@ class HeadOffice:
         settings = {"from": "start", "ack_timeout_s": ACK_TIMEOUT}
         self._client(self._branches[0], BILLING.name).send("PUT", CONSUMER, settings).json()
 
-    def works_in(self, site: Site, are_new: bool) -> list[Callable[[], None]]:
+    def works_in(self, site: Site) -> list[Callable[[], None]]:
         branches = [branch for branch in self._branches if branch.site == site]
-        works = [work for work in WORKS if work.is_new == are_new]
-        return [partial(branch.do, work, self._client(branch, work.name, work.client)) for branch in branches for work in works]
+        return [partial(branch.do, work, self._client(branch, work.name, work.client)) for branch in branches for work in WORKS]
 
     def archive_documents(self) -> None:
         """Writes so much that each voter needs a new file of records and a new snapshot."""

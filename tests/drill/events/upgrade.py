@@ -23,23 +23,20 @@ class Upgrade(Event):
 
     def happen(self, company: Company, costs: Costs) -> None:
         assert company.release
-        # With 0.1.2, DNS servers and proxies drop the instances of a daemon that restarts. So they come first.
+        # DNS servers and proxies come first, and voters last.
         hosts = sorted(self.layout.hosts.values(), key=lambda host: (host.is_voter, not (host.is_dns_server or host.is_proxy)))
-        # This version writes another configuration for nginx.
-        costs.reloads(1)
         company.bank.archive_documents()
         self.last()
         for host in hosts:
             self._install(company, costs, host, PROGRAMS)
-        # The way back is open until the feature is enabled.
+        # A host can downgrade until a new feature is enabled.
         for programs in (company.release, PROGRAMS):
             self._install(company, costs, hosts[-1], programs)
         company.administer("features", "enable", "--all")
-        company.use_new_features()
+        until(lambda: all(feature["enabled"] for feature in company.founder.api("features")["features"]))
 
     def _install(self, company: Company, costs: Costs, host: Host, programs: Path) -> None:
-        if company.founder.programs == PROGRAMS:
-            until(lambda: [company.founder.hivemind("voters", "--can-stop", host.name)])
+        until(lambda: [company.founder.hivemind("voters", "--can-stop", host.name)])
         company.machines[host].programs = programs
         DaemonRestarted(self.layout, host.name, 0).happen(company, costs)
         until(company.is_whole)

@@ -25,8 +25,6 @@ SONAR = "sonar"
 SMALL_BYTES = 100
 #: In seconds.
 TIMEOUT = 10
-#: Those of a host aboard with the last release, which has no narrower ones.
-FORMER_GRANTS = ["read global/registry", f"write global/{STREAM}"]
 
 
 def grants_of(ship: Site) -> list[str]:
@@ -53,14 +51,9 @@ class Crew:
         # Only requests that follow each other have an order.
         self._turns = {host.name: threading.Lock() for host in hosts}
         self._shore.hivemind("stream", "create", STREAM, "--keep", "90d")
-        self._grant = _append_grant(ship)
-        self._secrets = [""]
+        self._secrets = [self._shore.hivemind("credential", "create", SENSORS, "--grant", _append_grant(ship))]
         grants = [f"--grant=write global/registry/srv/{service}" for service in (RADAR, SONAR)]
         self._announcer = self._shore.hivemind("credential", "create", "navigation", *grants)
-
-    def create_credential(self) -> None:
-        """Until then, all events have the grants of their host."""
-        self._secrets = [self._shore.hivemind("credential", "create", SENSORS, "--grant", self._grant)]
 
     def work(self) -> None:
         if self.is_resting:

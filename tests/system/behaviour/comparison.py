@@ -11,7 +11,7 @@ from steps import Step, Version
 # Of these fields, only the type is compared. They have prose, or depend on time, chance or the build.
 PROSE = {"detail", "title", "message", "reason", "What"}
 POSITIONS = {"revision", "created", "next", "term", "joined_index", "ETag", "X-Consul-Index", "CreateIndex", "ModifyIndex"}
-CIRCUMSTANCES = {"secret", "token", "request_id", "leader_last_contact_ms"}
+CIRCUMSTANCES = {"secret", "fingerprint", "token", "request_id", "leader_last_contact_ms"}
 UNSTABLE_FIELDS = PROSE | POSITIONS | CIRCUMSTANCES
 UNSTABLE_TEXTS = {
     "UUID": re.compile(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"),

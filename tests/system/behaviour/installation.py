@@ -42,6 +42,9 @@ class Installation(Cluster):
     def set_up(self) -> None:
         self._node.roles += ["observer", "dns_processor"]
         self._node.settings["dns_processor.zones"] = "hive.,consul.,example.org."
+        self._node.own_options += ["--regions", "eu"]
+        public_key = self._shell("hivemind signing-key", is_for_people=False).answer.strip()
+        self._node.settings["commands.allow"] = f"shellcommand={public_key}"
         self.bootstrap([self._node])
         self._until_ready()
 

@@ -5,6 +5,7 @@ HIVEMIND_OLD_PROGRAMS names a folder with the programs of a release. Without it,
 
 import json
 import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -13,9 +14,9 @@ import pytest
 from comparison import faults
 from harness import PROGRAMS, Cluster, CommandError, Node, run, until
 from installation import Installation
-from steps import read_steps, version_in
+from steps import Version, read_steps, version_in
 
-LAST_RELEASE = "a46b41d6"
+LAST_RELEASE = "5a38b83d"
 FILES = sorted(Path(__file__).with_name("script").iterdir())
 GUIDE = Path("docs/reference/upgrading.md")
 
@@ -44,6 +45,12 @@ def test_todays_programs_behave_like_the_release(old_programs: Path, file: Path)
         pytest.fail("\n".join(report), pytrace=False)
 
 
+def has_newer_feature(node: Node, release: Version) -> bool:
+    """Whether a feature of a later version is enabled. Each is named after its version, such as `v0-1-3`."""
+    names = [feature["name"] for feature in node.api("features")["features"] if feature["enabled"]]
+    return any(version_in(name.replace("-", ".")) > release for name in names if re.fullmatch(r"v[\d-]+", name))
+
+
 def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_programs: Path) -> None:
     with Cluster() as cluster:
         voter = Node(cluster, "eu1")
@@ -64,7 +71,10 @@ def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_progra
         until(lambda: old_tool("backup", file))
         assert b"hm:recrd" in file.read_bytes()
         voter.hivemind("backup", "verify", file)
-        with pytest.raises(CommandError, match="newer version"):
+        if has_newer_feature(voter, version_in(old_tool("--version"))):
+            with pytest.raises(CommandError, match="newer version"):
+                old_tool("backup", "verify", file)
+        else:
             old_tool("backup", "verify", file)
 
         host = Node(cluster, "us1")

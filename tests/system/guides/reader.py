@@ -62,10 +62,10 @@ class Reader(Sandbox):
         self.push(print_logs)
         return machine
 
-    def cluster(self, *voters: str, hosts: Sequence[str] = (), roles: str = "host,observer") -> None:
+    def cluster(self, *voters: str, hosts: Sequence[str] = (), roles: str = "host,observer", init_options: str = "") -> None:
         """Creates the cluster with which a page begins. The first voter has the files `admin-credential` and `recovery-key`."""
         first, *others = voters
-        self.sh(first, f"hivemind init --roles {roles} > secrets")
+        self.sh(first, f"hivemind init --roles {roles} {init_options} > secrets")
         self.sh(first, "(umask 77; sed -n 1p secrets > admin-credential; sed -n 2p secrets > recovery-key; rm secrets)")
         self.wait_for_daemon(first)
         for name in others:

@@ -22,14 +22,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use hivemind_benches::daemon_host::{Host, Programs, free_address};
-use hivemind_core::wire::feature::RECORDS_2;
+use hivemind_core::wire::feature::{RECORDS_2, V0_1_3};
 use serde_json::Value;
 
 use large_region::{Content, Moment, is_in_files, kill_at};
 use load::{Load, Server};
 
 /// The last release. `./test` builds the same one.
-const LAST_RELEASE: &str = "a46b41d6";
+const LAST_RELEASE: &str = "5a38b83d";
+/// The newest feature that the last release knows.
+const LAST_RELEASED_FEATURE: &str = V0_1_3;
 /// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
 /// The index of the host that creates the cluster.
@@ -41,23 +43,33 @@ const LACKS_FEATURES: &str = "does not support the enabled features";
 /// Time limit for every wait.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
+/// Which features the cluster has before the upgrade.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Features {
+    AllEnabled,
+    /// The newest feature of the release is still disabled. So there is one to hold and enable, even if this version adds none.
+    NewestPending,
+}
+
 fn main() -> Result<()> {
     match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
-        [] => upgrade_and_go_back(LAST_RELEASE),
-        [commit] if !commit.starts_with('-') => upgrade_and_go_back(commit),
+        [] => upgrade_and_go_back(LAST_RELEASE, Features::AllEnabled),
+        [commit] if !commit.starts_with('-') => upgrade_and_go_back(commit, Features::AllEnabled),
         _ => bail!("usage: rolling_upgrade [COMMIT]; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs"),
     }
 }
 
-fn upgrade_and_go_back(release: &str) -> Result<()> {
+fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
     let new = Programs::find()?;
     let old = Programs::in_folder(&old_programs(release)?)?;
-    let (mut cluster, servers) = Cluster::start(&old)?;
+    let (mut cluster, servers) = Cluster::start(&old, initial)?;
+    let pending_before = disabled_features(&cluster.hosts[FIRST])?;
+    ensure!(pending_before.is_empty() == (initial == Features::AllEnabled), "the release has the pending features {pending_before:?}");
     let content = large_region::fill(&cluster.hosts[FIRST])?;
     if !lacks_files(&cluster.hosts[FIRST])? {
         cluster.wait_for_files()?;
     }
-    let mut added = Vec::new();
+    let mut pending = Vec::new();
     let backup = tempfile::tempdir()?;
     let old_backup = backup.path().join("backup").display().to_string();
     cluster.hosts[FIRST].run_cli(&["backup", &old_backup])?;
@@ -65,18 +77,18 @@ fn upgrade_and_go_back(release: &str) -> Result<()> {
     load.during(|| {
         load.measure("old programs", || load.wait_for_progress())?;
         load.measure("upgrade", || cluster.install(&new, &load))?;
-        added = disabled_features(&cluster.hosts[FIRST])?;
-        println!("new features: {added:?}");
-        cluster.wait_for_announced_features(&added)?;
-        change_features(&cluster.hosts[FIRST], "hold", &added)?;
+        pending = disabled_features(&cluster.hosts[FIRST])?;
+        println!("pending features: {pending:?}");
+        cluster.wait_for_announced_features(&pending)?;
+        change_features(&cluster.hosts[FIRST], "hold", &pending)?;
         load.measure("back to the old programs", || cluster.install(&old, &load))?;
         // The old programs list an unknown feature only while some member supports it.
-        wait_until("the members have taken their features back", || Ok(disabled_features(&cluster.hosts[FIRST])?.is_empty()))?;
+        wait_until("the members have taken their features back", || Ok(disabled_features(&cluster.hosts[FIRST])? == pending_before))?;
         load.measure("upgrade again", || cluster.install(&new, &load))?;
-        cluster.wait_for_announced_features(&added)?;
-        ensure!(features(&cluster.hosts[FIRST], |feature| feature["held"] == true)? == added, "the old programs have lost a hold");
+        cluster.wait_for_announced_features(&pending)?;
+        ensure!(features(&cluster.hosts[FIRST], |feature| feature["held"] == true)? == pending, "the old programs have lost a hold");
         load.measure("enable the features", || {
-            change_features(&cluster.hosts[FIRST], "release", &added)?;
+            change_features(&cluster.hosts[FIRST], "release", &pending)?;
             cluster.enable_features_and_kill_a_voter(&load)?;
             load.wait_for_progress()
         })
@@ -84,7 +96,8 @@ fn upgrade_and_go_back(release: &str) -> Result<()> {
     let new_backup = backup.path().join("new-backup").display().to_string();
     cluster.hosts[FIRST].run_cli(&["backup", &new_backup])?;
     // Without a new feature, the old programs may continue.
-    if !added.is_empty() {
+    let has_new_features = pending != pending_before;
+    if has_new_features {
         cluster.check_refusals(&old, &new)?;
         println!("the old programs refuse the data folders and the cluster");
     }
@@ -97,7 +110,7 @@ fn upgrade_and_go_back(release: &str) -> Result<()> {
     drop(cluster);
     restore_backup(&new, &old_backup, &content)?;
     println!("a voter that was restored from the old backup has the whole large region");
-    if !added.is_empty() {
+    if has_new_features {
         check_backup_is_refused(&old, &new_backup)?;
         println!("the old programs refuse the new backup");
     }
@@ -167,6 +180,14 @@ fn change_features(host: &Host, subcommand: &str, names: &[String]) -> Result<()
     Ok(())
 }
 
+/// Releases all holds, and enables all features except [`LAST_RELEASED_FEATURE`].
+fn enable_older_features(host: &Host) -> Result<()> {
+    let mut names = disabled_features(host)?;
+    change_features(host, "release", &names)?;
+    names.retain(|name| name != LAST_RELEASED_FEATURE);
+    change_features(host, "enable", &names)
+}
+
 /// The folder with the released programs. They are optimized if this program is.
 fn old_programs(release: &str) -> Result<PathBuf> {
     if let Some(folder) = std::env::var_os("HIVEMIND_OLD_PROGRAMS") {
@@ -197,7 +218,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn start(programs: &Programs) -> Result<(Self, Vec<Server>)> {
+    fn start(programs: &Programs, initial: Features) -> Result<(Self, Vec<Server>)> {
         let (mut hosts, mut servers) = (Vec::<Host>::new(), Vec::new());
         for (index, name) in NAMES.into_iter().enumerate().rev() {
             let dns = (index > 0).then(free_address);
@@ -205,6 +226,9 @@ impl Cluster {
             let as_voter = ["--roles", "dns_processor", "--regions", REGION, "--set", &listen];
             let token = |options: &[&str]| hosts[0].run_cli(&[&["token", "create"], options].concat());
             let mut host = match index {
+                FIRST if initial == Features::NewestPending => {
+                    Host::first_with(programs, name, &[&["--hold-features"], &as_voter[..]].concat())?
+                }
                 FIRST => Host::first_with(programs, name, &as_voter)?,
                 0 => Host::join(programs, name, &token(&["--grant", "write */*"])?, false)?,
                 _ => {
@@ -217,6 +241,9 @@ impl Cluster {
             }
             host.start();
             host.wait_until_ready();
+            if index == FIRST && initial == Features::NewestPending {
+                enable_older_features(&host)?;
+            }
             servers.insert(0, Server::new(host.socket(), dns));
             hosts.push(host);
         }
@@ -262,9 +289,9 @@ impl Cluster {
     }
 
     /// Waits until the upgraded members have announced their features.
-    fn wait_for_announced_features(&self, added: &[String]) -> Result<()> {
+    fn wait_for_announced_features(&self, pending: &[String]) -> Result<()> {
         let is_supported = |feature: &Value| feature["enabled"] == false && feature["unsupported_by"].as_array().is_some_and(Vec::is_empty);
-        wait_until("the members have announced their features", || Ok(features(&self.hosts[FIRST], is_supported)? == added))
+        wait_until("the members have announced their features", || Ok(features(&self.hosts[FIRST], is_supported)? == pending))
     }
 
     /// Restarts one host after another with other programs. Each mix of versions must serve before the next restart.
@@ -309,12 +336,18 @@ impl Cluster {
 }
 
 #[cfg(test)]
+#[cfg(feature = "system-tests")]
 mod tests {
     use super::*;
 
     #[test]
     fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> Result<()> {
-        upgrade_and_go_back(LAST_RELEASE)
+        upgrade_and_go_back(LAST_RELEASE, Features::AllEnabled)
+    }
+
+    #[test]
+    fn a_pending_feature_stays_held_through_a_downgrade_and_is_enabled_under_load() -> Result<()> {
+        upgrade_and_go_back(LAST_RELEASE, Features::NewestPending)
     }
 
     /// Without features, this version stores what f1457315 stored. So this needs no second old build.
