@@ -14,6 +14,7 @@ const RELEASES: &[(&str, &str)] = &[
     ("f1457315", "1aacc1610879668916588baabb68e64e300a1c4b8d5bdeae2c009a0d8bc39174"),
     ("f96f4a33", "01c1e9f553f0ab68a13a150f090f70fd1cd76b388c893226ee5c5e8711963583"),
     ("a46b41d6", "7a781ef5464fdc70d8c882fce24161acf7c1dea04e5241bce6a543549d6ccfbe"),
+    ("5a38b83d", "bf098ce4d33c352144c4572dfce46653ace6fbc495692c71f9de6862bc6617aa"),
 ];
 
 #[test]
