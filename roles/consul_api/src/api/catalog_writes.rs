@@ -222,7 +222,8 @@ fn read_check(node: &str, fields: &Fields) -> Result<(String, CheckState), Refus
 
 /// The node in a request, with only its name, and its datacenter if the cluster has several.
 fn named_node(request: &Request<'_>, fields: &Fields) -> Result<OutsideNode, Refusal> {
-    let other = request.find_datacenter(fields.text("Datacenter")?.as_deref().or(scope::datacenter(request)))?;
+    let in_query = scope::datacenter(|name| request.text(name));
+    let other = request.find_datacenter(fields.text("Datacenter")?.as_deref().or(in_query))?;
     let mut node = OutsideNode::new(&fields.text("Node")?.ok_or_else(|| Refusal::bad("Must provide node"))?, "");
     if request.view()?.cluster_state.has_feature(V0_1_3) {
         node.datacenter = other.map_or_else(|| request.datacenters().own().unwrap_or_default().to_owned(), |other| other.name);

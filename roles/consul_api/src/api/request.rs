@@ -94,8 +94,8 @@ impl<'a> Request<'a> {
             request.token.take_if(|token| node.right_of(token).is_none());
         }
         request.right()?;
-        request.other_datacenter = request.find_datacenter(scope::datacenter(&request))?;
-        scope::check_tenancy(&request)?;
+        request.other_datacenter = request.find_datacenter(scope::datacenter(|name| request.text(name)))?;
+        scope::check_tenancy(|name| request.text(name), &request.head.headers)?;
         if request.has("stale") && request.has("consistent") {
             return Err(Refusal::bad("Cannot specify ?stale with ?consistent"));
         }

@@ -2,8 +2,9 @@
 //!
 //! None may be ignored: a write for another scope would replace or delete the data of this one.
 
+use http::HeaderMap;
+
 use super::reply::Refusal;
-use super::request::Request;
 
 /// The first of these that has a value counts.
 const DATACENTER_PARAMETERS: [&str; 2] = ["dc", "datacenter"];
@@ -23,21 +24,21 @@ pub(super) fn is_default_tenant(name: &str) -> bool {
     name.is_empty() || name.eq_ignore_ascii_case("default")
 }
 
-/// The datacenter that the query names.
-pub(super) fn datacenter<'a>(request: &'a Request<'_>) -> Option<&'a str> {
-    DATACENTER_PARAMETERS.into_iter().find_map(|name| request.text(name))
+/// The datacenter that the query names. `parameter` returns the value of a query parameter.
+pub(super) fn datacenter<'a>(parameter: impl Fn(&'static str) -> Option<&'a str>) -> Option<&'a str> {
+    DATACENTER_PARAMETERS.into_iter().find_map(parameter)
 }
 
 /// Rejects a request whose query or headers select another tenant.
-pub(super) fn check_tenancy(request: &Request<'_>) -> Result<(), Refusal> {
+pub(super) fn check_tenancy<'a>(parameter: impl Fn(&'static str) -> Option<&'a str>, headers: &HeaderMap) -> Result<(), Refusal> {
     const REASON: &str = "this API has no namespaces, partitions or peers";
     for name in TENANCY_PARAMETERS {
-        if !request.text(name).is_none_or(is_default_tenant) {
+        if !parameter(name).is_none_or(is_default_tenant) {
             return Err(Refusal::bad(format!("Invalid query parameter {name:?}: {REASON}")));
         }
     }
     for name in TENANCY_HEADERS {
-        let Some(value) = request.head.headers.get(name) else { continue };
+        let Some(value) = headers.get(name) else { continue };
         if !value.to_str().is_ok_and(is_default_tenant) {
             return Err(Refusal::bad(format!("Invalid header {name:?}: {REASON}")));
         }
