@@ -1,4 +1,4 @@
-//! A program with a state machine of its own: `ledger FOLDER [2]`. A release creates the folder, and today's library opens it.
+//! A program with a state machine of its own: `ledger FOLDER [2]`. A release creates the data, and today's library opens it.
 //!
 //! The program is the only node of its cluster. For each line `ITEM COUNT` of its input, it adds to the stock of that item. At the end of
 //! its input, it prints the whole stock as JSON. Frozen scenarios depend on this interface, and frozen data on the types below.

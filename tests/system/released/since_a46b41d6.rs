@@ -34,7 +34,7 @@ fn continue_sites(folder: &'static str) {
     Release(folder).wait_for_metrics(&machine, "oslo1");
 }
 
-/// A machine with the archive of this folder, on which scripts find today's `ledger`.
+/// A machine with the archive of this directory, on which scripts find today's `ledger`.
 pub(crate) fn unpack_with_program(folder: &'static str) -> Machine {
     let machine = Release(folder).unpack(MINUTE);
     std::os::unix::fs::symlink(program("examples/ledger"), machine.path("bin/ledger")).unwrap();

@@ -16,7 +16,7 @@ use super::reply::Refusal;
 use super::request::{Request, parameters};
 use super::scope;
 
-/// The parameters that count on all routes, besides those that select a scope.
+/// The parameters that count on all routes, besides the scope parameters.
 const COMMON: &[&str] = &["token", "stale", "consistent", "cached"];
 /// Parameters that clients add to any request, so even a strict route accepts them.
 const OPTIONS: &[&str] = &[

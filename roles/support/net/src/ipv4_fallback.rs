@@ -31,7 +31,7 @@ pub fn with_ipv4_fallback(address: SocketAddr) -> SocketAddr {
     }
 }
 
-/// Whether `address` falls back to IPv4, where it would collide with one of the other listen addresses of its server.
+/// Whether `address` falls back to IPv4, and would then collide with one of the other listen addresses of its server.
 pub fn is_redundant_fallback(address: SocketAddr, others: &[SocketAddr]) -> bool {
     let fallback = with_ipv4_fallback(address);
     if fallback == address || address.port() == 0 {
