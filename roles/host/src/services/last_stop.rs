@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_sections::catalog::CheckKey;
+use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 
 use super::store::{StoredReport, unix_time, write};
@@ -17,6 +18,8 @@ const FILE: &str = "host-last-stop.json";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 /// After a longer stop, the results of probes are too old. A report has a lifetime of its own.
 const RESULT_LIFETIME: Duration = Duration::from_mins(1);
+/// How far the wall clock may drift from the uptime during a restart. A reboot moves the boot time much further.
+const BOOT_TIME_TOLERANCE: Duration = Duration::from_secs(2);
 
 /// How the former process has ended.
 pub(super) enum LastStop {
@@ -39,6 +42,8 @@ pub(super) struct Handover {
 #[derive(Serialize, Deserialize)]
 struct Content {
     boot_id: Option<String>,
+    /// See [`boot_time`]. Version 0.1.3 neither writes nor reads this.
+    boot_time: Option<Duration>,
     /// The time since 1970.
     stopped_at: Duration,
     checks: SavedChecks,
@@ -47,6 +52,26 @@ struct Content {
     #[serde(default)]
     reported_before_drain: BTreeSet<CheckKey>,
     labels: Vec<String>,
+}
+
+impl Content {
+    fn is_from_boot(&self, id: Option<&str>, time: Duration) -> bool {
+        match (&self.boot_id, id) {
+            (Some(saved), Some(current)) => saved == current,
+            // Without `/proc`, only the clocks tell. If the wall clock was set in between, that counts as a reboot.
+            _ => {
+                // A device without a battery clock boots at the same date each time, so its clock restarts too.
+                let has_clock_restarted = unix_time() < self.stopped_at;
+                !has_clock_restarted && self.boot_time.is_some_and(|saved| saved.abs_diff(time) <= BOOT_TIME_TOLERANCE)
+            }
+        }
+    }
+}
+
+/// When the machine booted, as the time since 1970.
+fn boot_time() -> Duration {
+    let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
+    unix_time().saturating_sub(uptime)
 }
 
 fn boot_id() -> Option<String> {
@@ -75,8 +100,7 @@ impl LastStopFile {
             bytes => bytes.unwrap_or_default(),
         };
         let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else { return LastStop::Crash };
-        // Without a boot id, a reboot cannot be ruled out.
-        if content.boot_id.is_none() || content.boot_id != boot_id() {
+        if !content.is_from_boot(boot_id().as_deref(), boot_time()) {
             return LastStop::Crash;
         }
         if unix_time().abs_diff(content.stopped_at) > RESULT_LIFETIME {
@@ -93,7 +117,15 @@ impl LastStopFile {
 
     pub(super) async fn save(&self, Handover { checks, reports, reported_before_drain, labels }: Handover) {
         let reports = reports.into_iter().map(|(key, report)| (key, StoredReport::new(&report))).collect();
-        let content = Content { boot_id: boot_id(), stopped_at: unix_time(), checks, reports, reported_before_drain, labels };
+        let content = Content {
+            boot_id: boot_id(),
+            boot_time: Some(boot_time()),
+            stopped_at: unix_time(),
+            checks,
+            reports,
+            reported_before_drain,
+            labels,
+        };
         self.replace(serde_json::to_vec(&content).expect("the state consists of strings, numbers and lists")).await;
     }
 
@@ -103,5 +135,29 @@ impl LastStopFile {
         {
             tracing::warn!(%error, "cannot save the state of the health checks");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_a_boot_id_the_clocks_tell_a_restart_from_a_reboot() {
+        let booted = boot_time();
+        let mut content = Content {
+            boot_id: None,
+            boot_time: Some(booted),
+            stopped_at: unix_time(),
+            checks: SavedChecks::default(),
+            reports: Vec::new(),
+            reported_before_drain: BTreeSet::new(),
+            labels: Vec::new(),
+        };
+        assert!(content.is_from_boot(None, booted));
+        assert!(!content.is_from_boot(None, booted + Duration::from_secs(30)));
+
+        content.stopped_at += Duration::from_hours(1);
+        assert!(!content.is_from_boot(None, booted));
     }
 }
